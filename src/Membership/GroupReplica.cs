@@ -1,6 +1,7 @@
 using System.Text.Json;
 using GrainDb.Engine.Membership;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ring;
@@ -31,6 +32,7 @@ internal sealed class GroupReplica(
     private static readonly TimeSpan ReopenPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CompactInterval = TimeSpan.FromMinutes(1);
 
+    private readonly SlotFailures _slotFailures = new(logger);
     private volatile ReplicatedValue? _value;
     private volatile GroupLeader? _leader;
     private TimeBudget _untilOpen = new(time, TimeSpan.Zero);
@@ -94,7 +96,7 @@ internal sealed class GroupReplica(
 
         _leader?.Tick(stateOf);
         if (Ends is { IsWaiting: true } && _syncingEnd.IsCompleted)
-            _syncingEnd = Task.Run(Ends.Sync); // a slow disk must not delay the ticks
+            _syncingEnd = Task.Run(() => _slotFailures.NoteRound(Ends.Sync())); // a slow disk must not delay the ticks
         if (_untilCompact.IsOver)
         {
             _untilCompact = new TimeBudget(time, CompactInterval);

@@ -46,6 +46,7 @@ internal sealed class Node : IDisposable
                 host.Time,
                 host.Log<JournalUpkeep>()
             ),
+            new SlotUpkeep(Replicas.Storage, host.Scheduler, host.Time, host.Log<SlotUpkeep>()),
             new TransactionRecoveries(
                 Reports,
                 Requests.Recovery,

@@ -74,9 +74,12 @@ public sealed class SpoiledEndTests
         bytes[bytes.AsSpan().LastIndexOfAnyExcept((byte)0)] ^= 1;
         await File.WriteAllBytesAsync(segment, bytes, Token);
 
-        await RecoverAsync(run, "--data", node.DataRoot, "--node", node.Name);
+        var preview = await RecoverAsync(run, "--data", node.DataRoot, "--node", node.Name);
         await run.StartAgainAsync();
 
+        Assert.Contains("has lost its vote", preview, StringComparison.Ordinal);
+        Assert.DoesNotContain("Most voters", preview, StringComparison.Ordinal);
+        Assert.DoesNotContain("lost nodes", preview, StringComparison.Ordinal);
         await run.FinishAsync(await run.ServingReplicasAsync());
     }
 
@@ -149,13 +152,15 @@ public sealed class SpoiledEndTests
         await run.FinishAsync(await run.ServingReplicasAsync());
     }
 
-    private static async Task RecoverAsync(VolumeRun run, params string[] where)
+    /// <returns>The preview.</returns>
+    private static async Task<string> RecoverAsync(VolumeRun run, params string[] where)
     {
         var preview = (await RunAsync(run, ["recover", .. where])).Output;
         Assert.True(preview.Contains("--confirm ", StringComparison.Ordinal), preview);
         var plan = preview.Split("--confirm ")[1].Split('\n')[0].Trim();
         var (code, output) = await RunAsync(run, ["recover", .. where, "--confirm", plan]);
         Assert.True(code == 0, output);
+        return preview;
     }
 
     private static async Task<(int Code, string Output)> RunAsync(VolumeRun run, params string[] arguments)

@@ -17,6 +17,7 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
     private const int BrokenReplica = 1300;
     private const int BrokenPartition = 2100;
     private const int PartitionNotOpened = 2101;
+    private const int LastHintsLost = 2122;
     private const int DamagedRun = 1150;
     private const int NotReaped = 2700;
 
@@ -57,7 +58,7 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
         machine.Logged.Add(eventId.Id);
         var isExplained = eventId.Id switch
         {
-            JournalLost or LogShort => machine.HadDamage, // no crash alone may cost a vote
+            JournalLost or LogShort or LastHintsLost => machine.HadDamage, // no crash alone may cost a vote
             BrokenReplica or BrokenPartition or DamagedRun => IsExplained(formatter(state, exception)),
             PartitionNotOpened => machine.HadDiskError || Names(formatter(state, exception), "memory"),
             NotReaped => !Names(formatter(state, exception), "Exception:"), // the reaper passes it on as text

@@ -52,6 +52,9 @@ internal static partial class EventualHostLog
     )]
     public static partial void HintsLost(ILogger logger, string path, string reason);
 
+    [LoggerMessage(2122, LogLevel.Error, "the log of hints has lost its last records, and keeps the rest: {Reason}")]
+    public static partial void LastHintsLost(ILogger logger, string reason);
+
     [LoggerMessage(
         2119,
         LogLevel.Warning,

@@ -5,10 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Storage;
 
-/// <summary>
-/// Starts the node's journal, also after it was emptied, and ends its laps in time. It also syncs the slots that say
-/// where the journal and the logs end, so that no request waits for those.
-/// </summary>
+/// <summary>Starts the node's journal, also after it was emptied, and ends its laps in time.</summary>
 internal sealed class JournalUpkeep(
     NodeStorage storage,
     WriteTurns turns,
@@ -18,7 +15,7 @@ internal sealed class JournalUpkeep(
     ILogger<JournalUpkeep> logger
 ) : BackgroundLoop(time, logger)
 {
-    private const int RoundsPerLap = 5;
+    public const int RoundsPerLap = 5;
 
     /// <summary>The journal must not take the last room from the data.</summary>
     private const int FreeLaps = 4;
@@ -42,8 +39,6 @@ internal sealed class JournalUpkeep(
     private void Keep()
     {
         var journal = turns.Journal;
-        journal.SyncEnd();
-        storage.LogEnds.Sync();
         _hasDeletions |= storage.TakeDeletions();
         if (_hasDeletions || !journal.IsOpen)
             Restart(journal);

@@ -61,6 +61,13 @@ internal static partial class NodeStorageLog
     )]
     public static partial void LogShort(ILogger logger, RangeId range, string damage);
 
+    [LoggerMessage(
+        1067,
+        LogLevel.Warning,
+        "the node cannot note how far a log is durable, so damage to its end could go unnoticed after a crash: {Reason}"
+    )]
+    public static partial void SlotNotWritten(ILogger logger, string reason);
+
     [LoggerMessage(1061, LogLevel.Warning, "the journal is not empty, so the next start replays it: {Reason}")]
     public static partial void JournalNotEmptied(ILogger logger, string reason);
 

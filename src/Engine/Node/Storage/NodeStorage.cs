@@ -376,7 +376,7 @@ internal sealed class NodeStorage
             new JournalReplay(Files, _node.DataDirectory, _manifest, _tails, _logger).Run();
             foreach (var (range, entry) in _manifest.Replicas)
             {
-                if (entry.IsOpened && _tails.LooksShort(new(range), entry.Id))
+                if (entry.IsOpened && _tails.LooksShort(new(range), entry.Id, skipsClosed: true))
                     _short.Add(entry.Id);
             }
 

@@ -47,7 +47,9 @@ internal static class StoppedJournal
                 if (!files.DirectoryExists(directory))
                     problems.Add($"{directory}: it is missing");
                 else if (manifest.Find(range)!.HasForgotten)
-                    problems.Add($"{directory}: its last records may have been lost with the journal");
+                    problems.Add($"{directory}: its last records may have been lost with the journal, or to damage");
+                else if (tails.LooksShort(range, manifest.Find(range)!.Id, skipsClosed: false))
+                    problems.Add($"{directory}: its last records were durable, and are damaged or missing");
             }
             catch (Exception exception) when (exception is IOException or WalCorruptionException)
             {

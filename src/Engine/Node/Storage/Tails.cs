@@ -97,27 +97,15 @@ internal sealed class Tails(
         files.SyncDirectory(node);
     }
 
-    /// <summary>
-    /// Lets a log that has lost its last records open with the rest. The manifest notes the loss before the slot stops
-    /// proving it. The opening cuts the damaged bytes off, so a copy of them stays until an operator deletes it.
-    /// </summary>
+    /// <summary>Notes that a replica has lost its last records, and lets its log open with the rest.</summary>
     /// <exception cref="IOException">The call may be repeated.</exception>
-    public void AcceptLoss(RangeId range, Guid replica, ShortLogException loss)
-    {
-        var directory = Path.GetDirectoryName(loss.File)!;
-        var damaged = new SegmentFiles(files, directory, WalOptions.Default).Read(
-            Path.GetFileName(loss.File),
-            (bytes, _) => bytes.Span[(int)loss.Offset..].TrimEnd((byte)0).ToArray()
-        );
-        if (damaged.Length > 0)
-            DurableFile.Replace(files, FreeAsidePath(range, replica), damaged);
-        lock (manifestLock)
-            manifest.Change([range], entry => entry with { HasForgotten = true });
-        NodeStorageLog.LogShort(logger, range, loss.Message);
-        var end = new LogEnd(files, directory, replica, ends: null);
-        end.Load(isDirectorySynced: false);
-        end.Lower(loss.LastLsn);
-    }
+    public void AcceptLoss(RangeId range, Guid replica, ShortLogException loss) =>
+        ShortLog.Accept(files, replica, loss, AsidePathOf(range, replica), () =>
+        {
+            lock (manifestLock)
+                manifest.Change([range], entry => entry with { HasForgotten = true });
+            NodeStorageLog.LogShort(logger, range, loss.Message);
+        });
 
     /// <summary>Deletes a tail that no replica needs.</summary>
     public void Delete(RangeId range)
@@ -144,17 +132,18 @@ internal sealed class Tails(
         }
     }
 
-    /// <summary>
-    /// Whether a log that was not closed ends before what its slot claims. It only reads, so the opening decides.
-    /// </summary>
-    public bool LooksShort(RangeId range, Guid replica)
+    /// <summary>Whether a log ends before what its slot claims. It only reads, so the opening decides.</summary>
+    public bool LooksShort(RangeId range, Guid replica, bool skipsClosed)
     {
         try
         {
             var directory = DirectoryOf(range);
             var claim = LogEnd.Decode(EndSlot.ReadBytes(files, LogEnd.PathIn(directory)), replica);
-            return claim is { IsClosed: false, Last.Value: > 0 }
-                && (ScanLast(range) is not { } last || claim.FindLoss(directory, last) is not null);
+            if (claim.Last.Value == 0 || (skipsClosed && claim.IsClosed))
+                return false;
+            if (files.FileExists(SnapshotSwitch.CheckpointIn(directory)))
+                return false; // the slot may already be that of the snapshot, which the opening installs
+            return ScanLast(range) is not { } last || claim.FindLoss(directory, last) is not null;
         }
         catch (IOException)
         {
@@ -202,7 +191,7 @@ internal sealed class Tails(
 
         // The segment is about to have the only copy, and an idle replica may not be opened for a long time.
         if (last.Header.FirstLsn == place.Segment)
-            LogEnd.RaiseClosed(files, DirectoryOf(place.Range), place.Replica, records.Last, manifest.IsRaised);
+            LogEnd.RaiseOffline(files, DirectoryOf(place.Range), place.Replica, records.Last, manifest.IsRaised);
         return true;
     }
 
@@ -233,12 +222,14 @@ internal sealed class Tails(
 
     private string FreeAsidePath(RangeId range, Guid replica)
     {
-        var first = $"{PathOf(range)}.aside-{replica:N}";
+        var first = AsidePathOf(range, replica);
         var aside = first;
         for (var number = 2; files.FileExists(aside); number++)
             aside = $"{first}-{number}";
         return aside;
     }
+
+    private string AsidePathOf(RangeId range, Guid replica) => $"{PathOf(range)}.aside-{replica:N}";
 
     private string PathOf(RangeId range) => JournalTail.ParkedPath(node, range);
 

@@ -142,11 +142,11 @@ internal sealed class NodeHints(
     {
         try
         {
-            return Open(log);
+            return OpenAlsoIfShort(log);
         }
         catch (WalCorruptionException damage) when (damage is not UnknownFormatException)
         {
-            var aside = Path.Combine(Root, $"aside-{log:N}");
+            var aside = AsideOf(log);
             storage.SetHintLog(null); // first, or a start after a crash would wait for the renamed log
             EventualHostLog.HintsLost(logger, aside, damage.Message);
             _current = null;
@@ -155,6 +155,24 @@ internal sealed class NodeHints(
             return null;
         }
     }
+
+    /// <summary>Damage to the last records must not cost the earlier hints, which may be the only copies.</summary>
+    private HintStore OpenAlsoIfShort(Guid log)
+    {
+        try
+        {
+            return Open(log);
+        }
+        catch (ShortLogException loss)
+        {
+            ShortLog.Accept(storage.Files, log, loss, AsideOf(log), () =>
+                EventualHostLog.LastHintsLost(logger, loss.Message)
+            );
+            return Open(log);
+        }
+    }
+
+    private string AsideOf(Guid log) => Path.Combine(Root, $"aside-{log:N}");
 
     private string DirectoryOf(Guid log) => Path.Combine(Root, log.ToString("N"));
 

@@ -105,9 +105,10 @@ public sealed partial class WriteAheadLog
                 Reload();
             }
         }
-        catch (DiskFullException) when (_files.FileSystem.IsMissing(SuffixTruncation.PathIn(Directory)))
+        catch (DiskFullException)
+            when (_replacements % 2 == 0 && _files.FileSystem.IsMissing(SuffixTruncation.PathIn(Directory)))
         {
-            throw; // it had not begun
+            throw; // it had not begun. The intent alone cannot tell, because the last step deletes it
         }
         catch (Exception exception)
         {

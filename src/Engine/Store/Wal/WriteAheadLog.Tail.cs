@@ -163,7 +163,10 @@ public sealed partial class WriteAheadLog
         {
             if (!PlaceOfTail.TryWrite(_files.FileSystem, Directory, _tail))
                 throw new FileNotFoundException($"{_active.Path} is missing");
-            LogEnd.RaiseClosed(_files.FileSystem, Directory, _incarnation, _tail.Last, mayCreate: false);
+
+            // Without the segment, nothing has proved that the directory still belongs to this replica.
+            if (_files.FileSystem.FileExists(_active.Path))
+                LogEnd.RaiseOffline(_files.FileSystem, Directory, _incarnation, _tail.Last, mayCreate: false);
         }
         catch (IOException)
         {

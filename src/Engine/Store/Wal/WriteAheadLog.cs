@@ -82,8 +82,19 @@ public sealed partial class WriteAheadLog : IDisposable
         _files = new(fileSystem, directory, options);
         _end = new(fileSystem, directory, incarnation, options.Ends);
         var recovery = new LogRecovery(_files, _end, range, incarnation);
-        recovery.Open(options.FirstSegmentBytes);
-        _checkpoints = new(this, _removing, fileSystem, directory, range, incarnation);
+        try
+        {
+            recovery.Open(options.FirstSegmentBytes);
+        }
+        catch (ShortLogException loss)
+        {
+            // A log that ends before its checkpoint cannot go on with the rest, so its owner must not accept the loss.
+            if (ReadCheckpoints().Newest > loss.LastLsn)
+                throw new WalCorruptionException(loss.File, loss.Offset, loss.Reason);
+            throw;
+        }
+
+        _checkpoints = ReadCheckpoints();
         _segments = recovery.Segments;
         (_lastLsn, _lastEpoch, _lastTimestamp) = (_segments[^1].LastLsn, recovery.LastEpoch, recovery.LargestTimestamp);
         _markedClosed = recovery.ClosedCleanly;
@@ -105,6 +116,8 @@ public sealed partial class WriteAheadLog : IDisposable
         _wasOpenedBloated = IsBloated();
         _active = _segments[^1];
         _file = fileSystem.Open(_active.Path);
+
+        CheckpointStore ReadCheckpoints() => new(this, _removing, fileSystem, directory, range, incarnation);
     }
 
     /// <summary>What opening found and repaired.</summary>

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
+using GrainDb.Grains.Hosting;
 using GrainDb.Simulation.Disks;
 using Xunit;
 using static GrainDb.Engine.Tests.Wal.JournalRig;
@@ -214,6 +215,148 @@ public sealed class LogEndTests
         SpoilEnd(disk, SegmentOf(rig[0]));
 
         Assert.Throws<WalCorruptionException>(() => Open(Start(disk), 0));
+    }
+
+    [Fact]
+    public void A_log_that_ends_before_its_checkpoint_is_damaged_and_no_loss_is_accepted()
+    {
+        using var rig = new JournalRig();
+        rig.Write([0], records: 3);
+        rig[0].WriteCheckpoint(4, "state");
+        var disk = rig.Disk.AfterProcessKill();
+        var storage = Start(disk);
+        SpoilEnd(disk, SegmentOf(rig[0]));
+
+        Assert.Throws<WalCorruptionException>(() => Open(storage, 0));
+
+        Assert.False(storage.FindReplica(RangeOf(0))!.HasForgotten);
+    }
+
+    [Fact]
+    public void Openings_of_a_short_log_that_fail_leave_one_copy_of_the_damaged_bytes()
+    {
+        using var rig = new JournalRig();
+        rig.Write([0], records: 12);
+        var disk = rig.Disk.AfterProcessKill();
+        SpoilEnd(disk, SegmentOf(rig[0]));
+        var storage = Start(disk);
+
+        disk.Faults = operation => FaultyFileSystem.IsSlot(operation.Path) ? DiskFault.InputOutput : DiskFault.None;
+        Assert.Throws<WalIOException>(() => Open(storage, 0));
+        disk.Faults = _ => DiskFault.None;
+
+        Assert.False(Votes(storage, 0));
+        Assert.Single(disk.ListFiles(Node), name => name.StartsWith("tail-1.aside-", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_replay_by_the_operator_reports_a_short_log(bool isClosed)
+    {
+        using var rig = new JournalRig();
+        rig.Turns.Journal.EndLap();
+        if (isClosed)
+            rig[0].Dispose();
+        var disk = rig.Disk.AfterProcessKill();
+
+        disk.Zero(SegmentOf(rig[0]), SegmentHeader.Bytes, TestLog.Small.FirstSegmentBytes);
+
+        Assert.StartsWith(rig[0].Directory, Assert.Single(StoppedJournal.Replay(disk, Node)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_snapshot_that_a_power_cut_has_interrupted_does_not_look_like_a_short_log()
+    {
+        for (var (at, isCut) = (0, true); isCut; at++)
+        {
+            using var rig = new JournalRig();
+            var index = rig.Disk.Operations + at;
+            rig.Disk.Faults = operation => operation.Index == index ? DiskFault.Crash : DiskFault.None;
+            isCut = Record.Exception(() => rig[0].InstallSnapshot(lsn: 9, epoch: 2, timestamp: 1, "state")) is not null;
+
+            Assert.Empty(StoppedJournal.Replay(rig.Disk.AfterPowerLoss(CrashOutcome.LoseUnsynced), Node));
+        }
+    }
+
+    [Fact]
+    public void A_truncation_that_meets_a_full_disk_breaks_the_log_or_can_be_repeated()
+    {
+        for (var (at, isMet) = (0, true); isMet; at++)
+        {
+            using var rig = new JournalRig();
+            rig.Write([0], records: 3);
+            var index = rig.Disk.Operations + at;
+            rig.Disk.Faults = operation => operation.Index == index ? DiskFault.Full : DiskFault.None;
+            var failure = Record.Exception(() => rig[0].TruncateSuffix(new(3)));
+            (isMet, rig.Disk.Faults) = (rig.Disk.Operations > index, _ => DiskFault.None);
+            if (failure is WalBrokenException)
+                continue;
+
+            rig[0].TruncateSuffix(new(3));
+
+            Assert.Equal(TestLog.Entries(1, 2, 1), rig[0].ReadAll());
+        }
+    }
+
+    [Fact]
+    public void The_tail_of_a_closed_log_leaves_the_slot_of_its_successor_alone()
+    {
+        using var rig = new JournalRig();
+        var (directory, slot) = (rig[0].Directory, LogEnd.PathIn(rig[0].Directory));
+        rig.Write([0]);
+        rig.Absence = new(directory, AbsenceKind.Failing);
+        rig[0].Dispose();
+        rig.Absence = null;
+        rig.Disk.Rename(directory, $"{directory}.old");
+        var options = TestLog.Small with { Ends = rig.Storage.LogEnds };
+        using (var successor = WriteAheadLog.Open(options, rig.Disk, directory, RangeOf(0), TestLog.Incarnation))
+        {
+            successor.Append(1);
+            successor.InstallSnapshot(lsn: 9, epoch: 2, timestamp: 1, "state");
+        }
+
+        rig.Turns.Journal.EndLap();
+
+        Assert.Equal(9UL, LogEnd.Decode(rig.Disk.ReadAll(slot), TestLog.Incarnation).Last.Value);
+    }
+
+    [Fact]
+    public void An_unreadable_slot_of_the_journal_stops_only_a_start_after_a_crash()
+    {
+        using var rig = new JournalRig();
+        var unreadable = new Absence(JournalPath + JournalEnd.Suffix, AbsenceKind.Failing);
+        var crashed = rig.Disk.AfterPowerLoss(CrashOutcome.KeepUnsynced);
+        rig.Storage.Close();
+
+        var refusal = Assert.Throws<NodeStartException>(() => Start(crashed, () => unreadable));
+
+        Assert.Contains("journal-end may be deleted", refusal.Message, StringComparison.Ordinal);
+        Assert.True(Votes(Start(rig.Disk, () => unreadable), 0));
+    }
+
+    [Fact]
+    public void The_slot_of_the_journal_is_synced_while_a_lap_ends()
+    {
+        using var rig = new JournalRig();
+        var (journal, isSynced) = (rig.Turns.Journal, false);
+        rig.Write([0]);
+        journal.SyncEnd(); // so the next sync needs no file, and cannot wait for the disk's own lock
+        rig.Disk.Faults = operation =>
+        {
+            if (operation.Kind == DiskOperationKind.SyncFile && operation.Path == SegmentOf(rig[0]))
+            {
+                var other = new Thread(() => journal.SyncEnd());
+                other.Start();
+                isSynced = other.Join(TimeSpan.FromSeconds(30));
+            }
+
+            return DiskFault.None;
+        };
+
+        journal.EndLap();
+
+        Assert.True(isSynced);
     }
 
     private static string SegmentOf(WriteAheadLog log) => Path.Combine(log.Directory, WalFileNames.Segment(new(1)));

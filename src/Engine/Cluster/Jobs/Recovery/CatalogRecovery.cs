@@ -66,7 +66,9 @@ internal sealed class CatalogRecovery
     public IEnumerable<string> FindWarnings(IEnumerable<RangeId> stored)
     {
         var left = Old.Nodes.Except(_lost).ToList();
-        if (left.Count * 2 > Old.Replicas.Length)
+        if (!HasVote)
+            yield return "This replica has lost its vote, because records that it had acknowledged may be missing.";
+        if (left.Count * 2 > Old.Replicas.Length && (HasVote || !Old.Nodes.SequenceEqual([_self])))
             yield return "Most voters of the catalog are not lost. Unless their files are damaged, start them instead.";
         if (left.Except([_self]).ToList() is [_, ..] others)
             yield return $"Compare the previews on {string.Join(", ", others)}. "
@@ -75,8 +77,9 @@ internal sealed class CatalogRecovery
         if (stored.Where(range => range.Value >= Snapshot.Catalog.NextRangeId).ToList() is [_, ..] unknown)
             yield return $"This catalog is older than the ranges {string.Join(", ", unknown)}. "
                 + "Their keys will be missing, and their files stay.";
-        yield return "The lost nodes are removed. Never start them with their old data: "
-            + "among themselves they could serve it.";
+        if (_lost.Count > 0)
+            yield return "The lost nodes are removed. Never start them with their old data: "
+                + "among themselves they could serve it.";
     }
 
     /// <summary>Fills an unfilled replica with the new catalog, durably. Call it once.</summary>

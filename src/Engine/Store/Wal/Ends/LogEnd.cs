@@ -52,7 +52,7 @@ internal sealed class LogEnd(IWalFileSystem files, string directory, Guid incarn
     }
 
     /// <summary>Durably raises the slot of a log that is not open, unless the disk refuses that.</summary>
-    public static void RaiseClosed(IWalFileSystem files, string directory, Guid incarnation, Lsn last, bool mayCreate)
+    public static void RaiseOffline(IWalFileSystem files, string directory, Guid incarnation, Lsn last, bool mayCreate)
     {
         var end = new LogEnd(files, directory, incarnation, new(() => mayCreate));
         try
@@ -106,9 +106,9 @@ internal sealed class LogEnd(IWalFileSystem files, string directory, Guid incarn
         }
     }
 
-    /// <summary>Durably takes back the claim to all records after this one. Needs no disk space.</summary>
+    /// <summary>Durably makes this record the last one that the slot claims. Needs no disk space.</summary>
     /// <exception cref="IOException">The old claim may still stand, so no record may be removed.</exception>
-    public void Lower(Lsn last)
+    public void Reset(Lsn last)
     {
         lock (_syncing)
             lock (_writing)
@@ -124,22 +124,25 @@ internal sealed class LogEnd(IWalFileSystem files, string directory, Guid incarn
     }
 
     /// <summary>Makes the slot durable. If the disk refuses, the node's next round tries again.</summary>
-    public void Sync()
+    /// <returns>The disk's error, which fails no append; null if there was none.</returns>
+    public IOException? Sync()
     {
         lock (_syncing)
         {
+            IOException? failure = null;
             try
             {
                 if (TrySync())
-                    return;
+                    return null;
             }
-            catch (IOException)
+            catch (IOException exception)
             {
-                // The log's own writes report a failing disk.
+                failure = exception;
             }
 
             lock (_writing)
                 AskForSync();
+            return failure;
         }
     }
 

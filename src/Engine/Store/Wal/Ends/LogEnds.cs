@@ -28,8 +28,10 @@ internal sealed class LogEnds(Func<bool> mayCreate)
     }
 
     /// <summary>Syncs the slots that wait. One that fails waits for the next call. One caller at a time.</summary>
-    public void Sync()
+    /// <returns>One of the errors; null if there was none.</returns>
+    public IOException? Sync()
     {
+        IOException? failure = null;
         int count;
         lock (_gate)
             count = _waiting.Count;
@@ -38,7 +40,9 @@ internal sealed class LogEnds(Func<bool> mayCreate)
             LogEnd end;
             lock (_gate)
                 end = _waiting.Dequeue();
-            end.Sync();
+            failure = end.Sync() ?? failure;
         }
+
+        return failure;
     }
 }

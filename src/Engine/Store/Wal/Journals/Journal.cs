@@ -26,6 +26,9 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
     // Held while laps end, and while the file is emptied or started. Taken before the lock of any tail.
     private readonly Lock _upkeep = new();
 
+    // Held while the slot is synced or closed, so that a sync never waits for a lap. Taken before the next lock.
+    private readonly Lock _syncingSlot = new();
+
     // Guards the following fields, and is held while a frame is written. Taken after the locks of tails.
     private readonly Lock _writing = new();
 
@@ -34,7 +37,7 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
     private volatile State _state;
     private volatile int _previousBytes;
     private IWalFile? _file;
-    private JournalEnd? _slot;
+    private volatile JournalEnd? _slot;
     private JournalHeader _header;
     private ulong _lap;
     private int _end;
@@ -146,11 +149,12 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
             Empty();
     }
 
-    /// <summary>Makes the slot durable that says where the frames end. Frames are written meanwhile.</summary>
-    public void SyncEnd()
+    /// <summary>Makes the slot durable that says where the frames end. Frames and laps go on meanwhile.</summary>
+    /// <inheritdoc cref="JournalEnd.Sync" path="/returns"/>
+    public IOException? SyncEnd()
     {
-        lock (_upkeep)
-            _slot?.Sync();
+        lock (_syncingSlot)
+            return _slot?.Sync();
     }
 
     /// <summary>Spills all tails, so that a start after a crash has nothing to replay.</summary>
@@ -232,6 +236,7 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
     private void Stop(State state)
     {
         Debug.Assert(_upkeep.IsHeldByCurrentThread);
+        using var noSync = _syncingSlot.EnterScope();
         lock (_writing)
         {
             _state = state;

@@ -59,7 +59,8 @@ internal sealed class JournalEnd : IDisposable
     }
 
     /// <summary>Makes the slot durable. If the disk refuses, the next call tries again. One caller at a time.</summary>
-    public void Sync()
+    /// <returns>The disk's error, which fails no frame; null if there was none.</returns>
+    public IOException? Sync()
     {
         try
         {
@@ -67,7 +68,7 @@ internal sealed class JournalEnd : IDisposable
             lock (_writing)
             {
                 if (_slot == _synced)
-                    return;
+                    return null;
                 written = _slot;
                 written.WriteTo(_file, _salt); // again, because the first write or an earlier sync may have failed
             }
@@ -75,10 +76,11 @@ internal sealed class JournalEnd : IDisposable
             _file.SyncData();
             lock (_writing)
                 _synced = written;
+            return null;
         }
-        catch (IOException)
+        catch (IOException exception)
         {
-            // The journal's own writes report a failing disk.
+            return exception;
         }
     }
 

@@ -19,8 +19,8 @@ internal static class JournalReader
     {
         if (!files.FileExists(path))
             return new([], new(path, 0, "the journal is missing"));
-        var slot = EndSlot.ReadBytes(files, path + JournalEnd.Suffix); // first, because the node may be running
         using var file = files.OpenRead(path);
+        var slot = ReadSlot(files, path, file); // before the frames, because the node may be running
         var bytes = new byte[Math.Clamp(file.Length, JournalHeader.Bytes, MaxFileBytes)];
         var length = file.Read(0, bytes);
         if (JournalHeader.IsEmpty(bytes.AsSpan(0, length)))
@@ -39,6 +39,15 @@ internal static class JournalReader
                 : gap is { } at ? new(path, at, "a frame is damaged, and a later one is sound")
                 : FindLoss(path, header, live, EndSlot.Decode(slot, header.Salt))
         );
+    }
+
+    /// <summary>An empty journal needs no slot, so an unreadable one stops no start after an orderly stop.</summary>
+    private static byte[]? ReadSlot(IWalFileSystem files, string path, IWalFile journal)
+    {
+        Span<byte> header = stackalloc byte[JournalHeader.Bytes];
+        return JournalHeader.IsEmpty(header[..journal.Read(0, header)])
+            ? null
+            : EndSlot.ReadBytes(files, path + JournalEnd.Suffix);
     }
 
     private static WalCorruptionException? FindLoss(string path, JournalHeader header, List<Found> live, EndSlot slot)

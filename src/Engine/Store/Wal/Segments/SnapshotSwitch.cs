@@ -48,7 +48,7 @@ internal static class SnapshotSwitch
         var (fileSystem, directory) = (files.FileSystem, files.Directory);
         if (!fileSystem.IsMissing(SegmentIn(directory)))
         {
-            end.Lower(lsn);
+            end.Reset(lsn);
             foreach (var name in fileSystem.ListFiles(directory).Where(IsReplaced))
                 fileSystem.Delete(Path.Combine(directory, name));
             fileSystem.SyncDirectory(directory);

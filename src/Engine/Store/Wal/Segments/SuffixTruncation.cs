@@ -37,7 +37,7 @@ internal static class SuffixTruncation
     /// <summary>Does steps 2 to 4.</summary>
     public static void Complete(SegmentFiles files, LogEnd end, Lsn from)
     {
-        end.Lower(new(from.Value - 1));
+        end.Reset(new(from.Value - 1));
         var names = LogRecovery.SegmentNames(files.FileSystem.ListFiles(files.Directory));
         while (names.Count > 1 && FirstLsn(names[^1]) >= from)
         {
