@@ -12,6 +12,7 @@ using GrainDb.Grains.Node;
 using GrainDb.Grains.Nodes;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
+using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Grains.Sagas.Orders;

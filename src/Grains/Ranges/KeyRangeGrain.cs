@@ -12,8 +12,9 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// The address of a range, for Orleans clients and operators' commands. It forwards each call once, to the node that
-/// leads. It owns nothing, so it may be activated anywhere, and twice. It ends with its range, or when it is idle.
+/// The address of a range, for Orleans clients and operators' commands. It forwards each call once, to the
+/// <see cref="RangeLeaderGrain"/> that does the work. It owns nothing, so it may be activated anywhere, and twice. It
+/// ends with its range, or when it is idle.
 /// </summary>
 [RingPlacement]
 [GrainType(GrainTypes.Range)]

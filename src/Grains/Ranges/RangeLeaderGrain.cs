@@ -14,7 +14,19 @@ using Orleans.Placement;
 
 namespace GrainDb.Grains.Ranges;
 
-/// <summary>A node's leader of a range, pinned to the node. The leadership lasts while the grain is active.</summary>
+/// <summary>
+/// Serves the reads, writes and transactions of one range, as its leader. Its <see cref="Engine.Ranges.RangeLeader"/>
+/// reads from the range's version chains (<see cref="Engine.Mvcc.MvccStore"/>), and makes each write a record of the
+/// range's <see cref="Engine.Wal.WriteAheadLog"/>.
+/// <para>
+/// <see cref="Engine.Replication.ReplicatedLog"/> sends each record to the <see cref="IReplicaGrain"/> of every other
+/// copy at once, and commits it when a quorum has it on disk: a majority of the voters, with this node among them.
+/// </para>
+/// <para>
+/// The grain is pinned to its node, and the leadership lasts while it is active. Reads and writes are the methods of
+/// its base class, which the simulator runs too. This class adds the lifetime and the commands of operators.
+/// </para>
+/// </summary>
 [RingPlacement]
 [GrainDirectory(GrainDirectoryName = PinnedGrainDirectory.Name)]
 [GrainType(GrainTypes.Leader)]

@@ -17,11 +17,15 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Runs one saga: carries out the effects that its <see cref="SagaDriver"/> returns. All state is in the saga's log.
+/// Runs one saga, such as an order (<see cref="Orders.ProcessOrder"/>): it calls the steps one after the other, and if
+/// one fails, their compensations in reverse order. Its <see cref="SagaDriver"/> decides each call, and this grain
+/// carries it out. All state is in the saga's log, so after a crash another activation goes on.
+/// <para>
 /// The activation ends when the saga has ended, or has nothing to do for longer than <see cref="IdleLimit"/>;
 /// <see cref="SagaSupervisor"/> wakes it when something is due. The grain is reentrant, because requests must not wait
 /// for service calls. The driver allows for that. Another activation may append to the same log, so an answer that
 /// appends nothing rests on a look at the log's end.
+/// </para>
 /// <para>
 /// It is pinned to the node that leads the log's range. After a change of leader it finishes the calls that are under
 /// way, begins no new ones, and leaves.

@@ -14,6 +14,7 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
+using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;

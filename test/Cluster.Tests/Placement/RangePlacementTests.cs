@@ -1,7 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Cluster.Tests.Placement;

@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Grains.Ranges;
+namespace GrainDb.Grains.Replicas;
 
 /// <summary>
 /// Sends messages between replicas as grain calls. A call that fails counts as unanswered: epochs make that safe.

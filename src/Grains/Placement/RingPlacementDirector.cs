@@ -1,14 +1,22 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Ranges;
 using Orleans.Runtime.Placement;
 
-namespace GrainDb.Grains.Ranges;
+namespace GrainDb.Grains.Placement;
 
 /// <summary>
-/// Picks the silo from the local, immutable view of the catalog. Two silos whose views differ may pick differently:
-/// that costs a wrong placement, which the grain notices when it activates, and never safety.
+/// Places the grains of a range on the nodes that the weighted consistent-hash ring has chosen for it.
+/// <para>
+/// The weights reach this class through the catalog. <see cref="Engine.Ring.HashRing"/> gives each node virtual nodes
+/// in proportion to its weight, and <see cref="Engine.Ring.RangePlacement"/> makes an ordered list of nodes for each
+/// range from that ring. The catalog stores the list, and changes it only when the data has moved. A range's grain goes
+/// to the first live node of its list, and the grain of a leader or a replica to the node that its key names.
+/// </para>
+/// <para>
+/// Each silo decides by its own view of the catalog. Two silos whose views differ may pick differently: that costs a
+/// wrong placement, which the grain notices when it activates, and never safety.
+/// </para>
 /// </summary>
 internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor health, CatalogCache catalog)
     : IPlacementDirector

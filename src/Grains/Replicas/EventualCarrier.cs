@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Grains.Replicas;
 
 /// <summary>Carries the engine's requests about eventual partitions as grain calls.</summary>
 internal sealed class EventualCarrier(IGrainFactory grains) : IEventualCarrier

@@ -10,11 +10,17 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 
+// Orleans' metrics and dashboard show a grain's namespace, so it stays as it was released.
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// One eventual replica, pinned to its node. The replica is in memory while the grain is active. Its flushes run on
-/// other threads.
+/// Holds one copy of a partition of an eventual keyspace, and carries its tunable quorums. Any copy can coordinate a
+/// request: <see cref="Engine.Eventual.WriteCoordination"/> sends a write to the grains of all other copies, and
+/// answers when as many have stored it as the caller's level asks for. <see cref="Engine.Eventual.ReadCoordination"/>
+/// merges the copies' states by their version vectors, and repairs those that are behind.
+/// <para>
+/// The grain is pinned to its node. The replica is in memory while the grain is active, and flushes on other threads.
+/// </para>
 /// </summary>
 [RingPlacement]
 [GrainDirectory(GrainDirectoryName = PinnedGrainDirectory.Name)]

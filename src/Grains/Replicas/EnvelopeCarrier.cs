@@ -4,7 +4,7 @@ using GrainDb.Engine.Routing;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 
-namespace GrainDb.Grains.Ranges;
+namespace GrainDb.Grains.Replicas;
 
 /// <summary>Sends each envelope as one one-way grain call.</summary>
 internal sealed class EnvelopeCarrier(IGrainFactory grains, LiveNodes live, ReplicationOptions options)

@@ -9,12 +9,17 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 
+// Orleans' metrics and dashboard show a grain's namespace, so it stays as it was released.
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// One replica, pinned to its node. Its versions and its log are open while the grain is active. Messages go to the
-/// <see cref="ReplicaAcceptor"/>, whose disk work runs in the turn (measured: a hop to another thread costs more than
-/// the flush).
+/// Holds one copy of a strong range, and is one vote in the range's quorum. While the grain is active, its
+/// <see cref="Engine.State.RangeReplica"/> is open, with version chains (<see cref="Engine.Mvcc.MvccStore"/>) and a
+/// <see cref="Engine.Wal.WriteAheadLog"/> of its own.
+/// <para>
+/// The <see cref="RangeLeaderGrain"/> sends it records, and the <see cref="ReplicaAcceptor"/> answers only when they
+/// are on this node's disk. The grain is pinned to that node.
+/// </para>
 /// </summary>
 [RingPlacement]
 [GrainDirectory(GrainDirectoryName = PinnedGrainDirectory.Name)]
