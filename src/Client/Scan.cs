@@ -29,8 +29,8 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
         _ask = ask;
     }
 
-    /// <summary>Of a scan in a transaction: runs the request for a page in its turn.</summary>
-    internal Func<Func<Task<Answer>>, Task<Answer>> InTurn { get; init; } = send => send();
+    /// <summary>Of a scan in a transaction: runs the request for a page after the earlier calls.</summary>
+    internal Func<Func<Task<Answer>>, Task<Answer>> InOrder { get; init; } = send => send();
 
     /// <summary>
     /// The snapshot that the last enumeration shows. <see cref="Keyspace{T}.WatchAsync"/> from here has exactly the
@@ -54,9 +54,9 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
         do
         {
             var call = _ask(cursor is null ? _path : $"{_path}&cursor={cursor}");
-            var page = (await InTurn(async () => (await _transport.SendAsync(call, cancellationToken)).Require())).Read(
-                WireJson.Default.ScanPage
-            );
+            var page = (
+                await InOrder(async () => (await _transport.SendAsync(call, cancellationToken)).Require())
+            ).Read(WireJson.Default.ScanPage);
             ReadTimestamp = page.ReadTimestamp;
             foreach (var row in page.Items)
                 yield return row.ToEntry(row.ReadKey(), _format);

@@ -78,7 +78,7 @@ public sealed class Transaction
             _link.Ask(HttpMethod.Get, path).Named("scan", keyspace.Name)
         )
         {
-            InTurn = send => _calls.ScanAsync(keyspace.Name, async () =>
+            InOrder = send => _calls.ScanAsync(keyspace.Name, async () =>
                 {
                     await SendKeptAsync(keyspace.Name, key: null, _cancellation);
                     return await send();
@@ -133,7 +133,7 @@ public sealed class Transaction
         CancellationToken cancellationToken = default
     )
     {
-        // A read, because a delete that is sent again finds itself. Both take their turn before any later call.
+        // A read, because a delete that is sent again finds itself. Both are queued before any later call.
         var exists = ExistsAsync();
         await Task.WhenAll(exists, DeleteAsync(keyspace, key, cancellationToken));
         return await exists;

@@ -75,7 +75,7 @@ public sealed class LocalTransaction
     /// <summary>Deletes a key at the commit, and returns whether the transaction saw it.</summary>
     public async Task<bool> DeleteIfExistsAsync<T>(LocalKeyspace<T> keyspace, string key)
     {
-        // Both take their turn before any later call.
+        // Both are queued before any later call.
         var exists = ExistsAsync();
         await Task.WhenAll(exists, DeleteAsync(keyspace, key));
         return await exists;

@@ -76,12 +76,12 @@ internal sealed class TransactionCalls(Func<string, Exception> ended)
 
     private Task<T> Begin<T>(string keyspace, string? key, bool isWrite, Func<Task<T>> call)
     {
-        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Task earlier;
         lock (_gate)
         {
             earlier = FindEarlier(keyspace, key);
-            _newest[(keyspace, key)] = turn.Task;
+            _newest[(keyspace, key)] = finished.Task;
             _pending++;
         }
 
@@ -94,11 +94,11 @@ internal sealed class TransactionCalls(Func<string, Exception> ended)
             await Task.WhenAny(running);
             lock (_gate)
             {
-                if (_newest.GetValueOrDefault((keyspace, key)) == turn.Task)
+                if (_newest.GetValueOrDefault((keyspace, key)) == finished.Task)
                     _newest.Remove((keyspace, key));
             }
 
-            turn.SetResult();
+            finished.SetResult();
 
             // Code that already awaits the call continues here, while the call still counts. That is no promise to a
             // method that the delegate did not await: if it is just beginning to wait, .NET continues it on the pool.

@@ -65,7 +65,7 @@ public sealed class EventualTests
     [InlineData(nameof(EventualFaults.RemoveUnknown), ConflictPolicy.ObservedRemoveSet, Returned, 3)]
     [InlineData(nameof(EventualFaults.ForgetRemoved), ConflictPolicy.LastWriterWinsMap, Returned, 6)]
     [InlineData(nameof(EventualFaults.KeepLaterState), ConflictPolicy.LastWriterWinsMap, Unremoved, 4)]
-    [InlineData(nameof(EventualFaults.StampByClock), ConflictPolicy.Register, Unremoved, 1)]
+    [InlineData(nameof(EventualFaults.TimestampByClock), ConflictPolicy.Register, Unremoved, 1)]
     [InlineData(nameof(EventualFaults.HideLosers), ConflictPolicy.Register, Unlisted, 1)]
     public void An_error_of_a_data_type_is_noticed(string error, ConflictPolicy policy, string says, int seed) =>
         IsNoticed(error, EventualScenario.Apart, policy, says, seed);

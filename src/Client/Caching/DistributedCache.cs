@@ -14,19 +14,19 @@ internal sealed class DistributedCache(
     TimeProvider time
 ) : IDistributedCache
 {
-    private const int Turns = 1024;
+    private const int KeyLocks = 1024;
     private const int MostAttempts = 10;
 
-    /// <summary>After this time, or half of its own, a writer goes on without its turn.</summary>
+    /// <summary>After this time, or half of its own, a writer goes on without the lock of its key.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
 
     private readonly OutageGuard _guard = new(keyspace.Time);
 
     /// <summary>
-    /// Writers of a key take turns within this program. Else each would leave a sibling, which every later read has to
-    /// carry.
+    /// Within this program a key has one writer at a time. Else each would leave a sibling, which every later read has
+    /// to carry.
     /// </summary>
-    private readonly SemaphoreSlim[] _turns = [.. Enumerable.Range(0, Turns).Select(_ => new SemaphoreSlim(1))];
+    private readonly SemaphoreSlim[] _keyLocks = [.. Enumerable.Range(0, KeyLocks).Select(_ => new SemaphoreSlim(1))];
 
     private long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -103,9 +103,9 @@ internal sealed class DistributedCache(
         CancellationToken cancellationToken
     )
     {
-        var turn = _turns[(uint)key.GetHashCode() % Turns];
+        var keyLock = _keyLocks[(uint)key.GetHashCode() % KeyLocks];
         var half = Left(began) / 2;
-        var hasTurn = await turn.WaitAsync(half < LongestWait ? half : LongestWait, cancellationToken);
+        var isLocked = await keyLock.WaitAsync(half < LongestWait ? half : LongestWait, cancellationToken);
         try
         {
             for (var attempts = 1; ; attempts++)
@@ -127,8 +127,8 @@ internal sealed class DistributedCache(
         }
         finally
         {
-            if (hasTurn)
-                turn.Release();
+            if (isLocked)
+                keyLock.Release();
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed class Endpoints
 
     /// <summary>The endpoints, the preferred one first.</summary>
     private Endpoint[] _ranked;
-    private long _turn;
+    private long _rotation;
 
     public Endpoints(IEnumerable<string> addresses, TimeProvider time)
     {
@@ -92,7 +92,7 @@ internal sealed class Endpoints
 
             // All rest, as during an election: one is dead, and the others have answered 503. The dead one must not get
             // every attempt.
-            return _ranked[_turn++ % _ranked.Length];
+            return _ranked[_rotation++ % _ranked.Length];
         }
     }
 

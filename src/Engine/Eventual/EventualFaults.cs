@@ -60,7 +60,7 @@ internal static class EventualFaults
         // Of concurrent states of a data type the later one stays, where they have to be joined.
         KeepLaterState = new(),
         // A write's timestamp is that of the clock, although its coordinator has seen later ones.
-        StampByClock = new(),
+        TimestampByClock = new(),
         // Writes of fields that lost are not listed.
         HideLosers = new();
 }

@@ -81,7 +81,7 @@ public sealed class SagaDriver
         if (_batch is not null || _isReading)
             return [];
 
-        // This node's clock may be behind the one that stamped the failover. Newer rows must not look older than it.
+        // This node's clock may be behind the one that timed the failover. Newer rows must not look older than it.
         now = now < _failedOverAt ? _failedOverAt : now;
         if (now < _notBefore)
             return [new SagaEffect.Wait(_notBefore)];

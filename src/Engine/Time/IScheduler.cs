@@ -17,7 +17,7 @@ internal interface IScheduler
     /// </summary>
     void GiveWay() { }
 
-    /// <summary>Runs work that blocks, or that must not depend on the caller's turns.</summary>
+    /// <summary>Runs work that blocks, or that must not depend on the caller's scheduler.</summary>
     Task<T> RunAsync<T>(Func<T> work);
 
     /// <summary>Runs work that blocks for seconds, so that it takes no thread from the requests.</summary>

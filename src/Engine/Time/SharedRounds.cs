@@ -17,7 +17,7 @@ internal sealed class SharedRounds<T>(IScheduler scheduler, Func<Task<T>> round)
             if (_next is not null)
                 return _next;
 
-            // Off the caller's scheduler: a round is shared, and must not wait for one grain's turns.
+            // Off the caller's scheduler: a round is shared, and must not wait for one grain's other work.
             return _running is { IsCompleted: false }
                 ? _next = RunAfter(_running)
                 : _running = scheduler.RunAsync(round).Unwrap();

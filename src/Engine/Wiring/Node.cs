@@ -17,9 +17,9 @@ internal sealed class Node : IDisposable
     {
         // Leaders report to recovery, and recovery calls leaders. No leader exists before the constructor has ended.
         Reports = new(range => Requests!.Regions.UnreachableRegionOf(range), () => Requests!.Recovery);
-        var desk = new LetterDesk(this, host.Nodes, host.Profiler, host.Log<LetterDesk>());
+        var dispatcher = new EnvelopeDispatcher(this, host.Nodes, host.Profiler, host.Log<EnvelopeDispatcher>());
         Mail = new(
-            new(host.Settings.Name, host.Carrier, desk, host.Bounds.Mail, host.Scheduler, host.Secrets, host.Time)
+            new(host.Settings.Name, host.Carrier, dispatcher, host.Bounds.Mail, host.Scheduler, host.Secrets, host.Time)
         );
         Replicas = new(host, host.Taps.Recovery(Reports), Mail);
         Control = new(host, Replicas, Mail);

@@ -98,7 +98,7 @@ internal sealed class EventAdaptor<TView, TEvent>(
         if (written == 0)
             await ReadAsync();
         else if (written < queue.Length)
-            SubmitRange([]); // gives Orleans' worker another turn, for the rest
+            SubmitRange([]); // gives Orleans' worker another round, for the rest
         return written;
     }
 
@@ -135,13 +135,13 @@ internal sealed class EventAdaptor<TView, TEvent>(
         }
     }
 
-    /// <summary>Waits for as many turns of the worker as the events that are raised so far need.</summary>
-    private async Task ConfirmAsync(Task turn)
+    /// <summary>Waits for as many rounds of the worker as the events that are raised so far need.</summary>
+    private async Task ConfirmAsync(Task round)
     {
         var (last, newest) = (_calls, _newest);
         try
         {
-            await turn;
+            await round;
             while (attempts.Failure is null && GetCurrentBatchOfUpdates() is [var first, ..] && first.Call <= last)
                 await ConfirmSubmittedEntries();
         }

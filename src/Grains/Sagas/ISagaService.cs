@@ -33,9 +33,9 @@ internal interface ISagaService
     Task<SagaCallResult> CallAsync(SagaCall call, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Settles a step on a person's word, so that later calls of it have no effect. If <paramref name="isDone"/>, the
-    /// step counts as done with <paramref name="output"/>, otherwise as undone. An existing record stays. Returns null
-    /// once the step is durably settled, otherwise the reason why not.
+    /// Records an operator's decision at the step's service, so that later calls of it have no effect. If <paramref
+    /// name="isDone"/>, the step counts as done with <paramref name="output"/>, otherwise as undone. An existing record
+    /// stays. Returns null once the step is durably settled, otherwise the reason why not.
     /// </summary>
     Task<string?> SettleAsync(SagaCall call, bool isDone, JsonElement output, CancellationToken cancellationToken);
 

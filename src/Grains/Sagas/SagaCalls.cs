@@ -74,7 +74,9 @@ internal sealed class SagaCalls(
         }
     }
 
-    /// <summary>Settles a step on a person's word, so that later calls of it have no effect.</summary>
+    /// <summary>
+    /// Records an operator's decision at the step's service, so that later calls of it have no effect.
+    /// </summary>
     /// <returns>Null if the step is settled; otherwise the reason why not.</returns>
     public async Task<string?> SettleAsync(
         SagaState state,

@@ -8,7 +8,8 @@ namespace GrainDb.Membership.Files;
 internal sealed class AddressBook
 {
     /// <summary>
-    /// Above it the entries with the oldest stamps are dropped. A node that is dropped by mistake adds itself again.
+    /// Above it the entries with the oldest timestamps are dropped. A node that is dropped by mistake adds itself
+    /// again.
     /// </summary>
     public const int MaxEntries = 4096;
 

@@ -15,8 +15,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Membership.Leading;
 
 /// <summary>
-/// One leadership of the membership group. It answers for the table, for tokens and for certificates. Requests take
-/// turns, and each begins with a linearizable read of the <see cref="ClusterRecord"/>. A null answer means that a
+/// One leadership of the membership group. It answers for the table, for tokens and for certificates. Requests run one
+/// at a time, and each begins with a linearizable read of the <see cref="ClusterRecord"/>. A null answer means that a
 /// majority did not confirm it; a change may still have happened.
 /// </summary>
 internal sealed class GroupLeader(
@@ -35,11 +35,11 @@ internal sealed class GroupLeader(
     private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How long a read keeps the table free for the write that follows it.</summary>
-    private static readonly TimeSpan WriteTurn = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan WriteReservation = TimeSpan.FromMilliseconds(250);
 
     private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly SemaphoreSlim _turn = new(1, 1);
+    private readonly SemaphoreSlim _lock = new(1, 1);
     private readonly Lock _gate = new(); // guards the members' liveness and the two fields after it
     private readonly MemberLiveness _liveness = new() { DeadAfter = deadAfter };
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -111,8 +111,8 @@ internal sealed class GroupLeader(
 
     public async Task<TableAnswer?> ReadTableAsync(TableRead read)
     {
-        while (read.WantsTurn && !TryTakeTurn(read.Silo, out var changed))
-            await changed.WaitAsync(WriteTurn, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (read.WantsTurn && !TryReserveWrite(read.Silo, out var changed))
+            await changed.WaitAsync(WriteReservation, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return await DecideAsync<TableAnswer>(record =>
             (
                 new TableAnswer(
@@ -170,7 +170,7 @@ internal sealed class GroupLeader(
     public async Task<CertificateAnswer?> CertifyAsync(CertificateOrder order, CertificateHolder shown)
     {
         if (order.Token is not null && _record is { } known && value.IsConfirmed && !IsValid(known, order.Token))
-            return new CertificateAnswer(Verdict.BadToken); // anybody can send this, so it must not take a turn
+            return new CertificateAnswer(Verdict.BadToken); // anybody can send this, so it must not take the lock
         if (
             await DecideAsync<Verdict>(record =>
                 (order.Token is null ? Renew(record, order, shown) : Admit(record, order), null)
@@ -263,7 +263,7 @@ internal sealed class GroupLeader(
         JoinToken.Parse(text) is { } token
         && record.Tokens.Any(stored => token.Matches(stored) && stored.Info.ExpiresAt > time.GetUtcNow());
 
-    private bool TryTakeTurn(string silo, out Task changed)
+    private bool TryReserveWrite(string silo, out Task changed)
     {
         lock (_gate)
         {
@@ -271,7 +271,7 @@ internal sealed class GroupLeader(
             if (
                 _writer is var (other, since)
                 && other != silo
-                && time.GetElapsedTime(since) < WriteTurn
+                && time.GetElapsedTime(since) < WriteReservation
                 && !value.IsOver
             )
                 return false;
@@ -363,7 +363,7 @@ internal sealed class GroupLeader(
     private async Task<T?> DecideAsync<T>(Func<ClusterRecord, (T Answer, ClusterRecord? Next)> decide)
         where T : class
     {
-        if (!await _turn.WaitAsync(OperationTimeout))
+        if (!await _lock.WaitAsync(OperationTimeout))
             return null;
         try
         {
@@ -376,7 +376,7 @@ internal sealed class GroupLeader(
         }
         finally
         {
-            _turn.Release();
+            _lock.Release();
         }
     }
 

@@ -38,7 +38,7 @@ internal sealed class MemberLiveness
     /// How long a starting silo keeps others from starting. Two writes at once would cost one of them a pause of
     /// seconds in Orleans.
     /// </summary>
-    public static readonly TimeSpan Turn = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan StartReservation = TimeSpan.FromSeconds(3);
 
     /// <summary>Dead rows that the table keeps for operators. Orleans takes a silo without a row for dead.</summary>
     private const int MaxDeadRows = 16;
@@ -132,7 +132,7 @@ internal sealed class MemberLiveness
             );
         if (
             _entered is var (last, at)
-            && _now - at < Turn
+            && _now - at < StartReservation
             && others.Find(other => other.Silo == last) is { Status: SiloStatus.Created or SiloStatus.Joining } starting
         )
             return (new Verdict(VerdictKind.Wait, $"node {starting.SiloName} is starting"), null);

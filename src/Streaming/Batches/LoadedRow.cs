@@ -6,7 +6,7 @@ using Orleans.Providers.Streams.Common;
 namespace GrainDb.Providers.Batches;
 
 /// <summary>A row with its value.</summary>
-/// <param name="Position">Its place in its stream's lane.</param>
+/// <param name="Position">Its place in its stream's backlog.</param>
 /// <param name="Key">The key that its producer gave it.</param>
 /// <param name="Token">The token of its first event.</param>
 /// <param name="Stored">The row, which has another key once it is parked.</param>

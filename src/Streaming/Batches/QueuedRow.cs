@@ -21,6 +21,6 @@ internal sealed class QueuedRow(Row row, StreamId stream, int events)
 
     public EventSequenceTokenV2 Token { get; set; } = null!;
 
-    /// <summary>The timestamp at which its lane got it.</summary>
+    /// <summary>The timestamp at which its backlog got it.</summary>
     public long ArrivedAt { get; set; }
 }

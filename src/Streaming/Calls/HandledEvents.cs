@@ -6,7 +6,7 @@ namespace GrainDb.Providers.Calls;
 /// <summary>What one subscription of one activation has handled of its last delivery.</summary>
 internal sealed class HandledEvents
 {
-    /// <summary>Far more than a courier's longest pause between two attempts.</summary>
+    /// <summary>Far more than a delivery's longest pause between two attempts.</summary>
     private static readonly TimeSpan RememberedFor = TimeSpan.FromMinutes(10);
 
     /// <summary>For the key of each row, how many of its events are handled.</summary>

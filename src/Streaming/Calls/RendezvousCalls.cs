@@ -3,7 +3,7 @@ namespace GrainDb.Providers.Calls;
 /// <summary>
 /// Has the grain with a stream's subscriptions read them again, before it lists or ends one.
 /// A silo that was declared dead runs on until it learns of that, and its activation of the grain still stores
-/// subscriptions. Couriers find those, but their subscribers could neither resume nor end them.
+/// subscriptions. Deliveries find those, but their subscribers could neither resume nor end them.
 /// </summary>
 /// <remarks>The calls that register somebody always write, so the ETag guards them.</remarks>
 internal sealed class RendezvousCalls(string provider, IServiceProvider services) : IIncomingGrainCallFilter

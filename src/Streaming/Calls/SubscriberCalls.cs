@@ -5,7 +5,7 @@ namespace GrainDb.Providers.Calls;
 
 /// <summary>
 /// Refuses a delivery that no handler takes, and keeps a repeated one from running handlers that have finished. A
-/// courier repeats a call that took longer than <c>ResponseTimeout</c>.
+/// delivery repeats a call that took longer than <c>ResponseTimeout</c>.
 /// </summary>
 internal sealed class SubscriberCalls : IIncomingGrainCallFilter
 {

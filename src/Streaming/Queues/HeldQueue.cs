@@ -7,8 +7,8 @@ using Orleans.Providers.Streams.Common;
 
 namespace GrainDb.Providers.Queues;
 
-/// <summary>A queue while this silo has its claim. It hands each row to the lane of its stream.</summary>
-/// <remarks>It runs with its lanes, couriers and sweeper on one scheduler, one task at a time.</remarks>
+/// <summary>A queue while this silo has its claim. It hands each row to the backlog of its stream.</summary>
+/// <remarks>It runs with its backlogs, deliveries and sweeper on one scheduler, one task at a time.</remarks>
 internal sealed class HeldQueue
 {
     public const int MaxLoadedBytes = 16 << 20;
@@ -18,7 +18,7 @@ internal sealed class HeldQueue
     private const int ReportedAtOnce = 5;
 
     /// <summary>Orleans takes <c>ab/c</c> and <c>a/bc</c> for equal, but their subscribers differ.</summary>
-    private readonly ConcurrentDictionary<(StreamId Stream, int NamespaceBytes), Lane> _lanes = [];
+    private readonly ConcurrentDictionary<(StreamId Stream, int NamespaceBytes), StreamBacklog> _backlogs = [];
     private readonly Queue<QueuedRow> _cached = [];
     private readonly ReadLimit _loads = new(LoadsAtOnce);
     private readonly QueueReader _reader;
@@ -26,7 +26,9 @@ internal sealed class HeldQueue
     private long _reportedAt;
     private bool _hasScanned;
 
-    /// <summary>Above all tokens of the lanes that have ended, so that a stream's next lane repeats none.</summary>
+    /// <summary>
+    /// Above all tokens of the backlogs that have ended, so that a stream's next backlog repeats none.
+    /// </summary>
     private EventSequenceTokenV2 _firstToken = new(0, 0);
 
     public HeldQueue(ProviderParts provider, string prefix, QueueClaim claim, QueueLog log, CancellationToken ending)
@@ -54,10 +56,10 @@ internal sealed class HeldQueue
 
     public CancellationToken Ending { get; }
 
-    /// <summary>The values that its couriers hold.</summary>
+    /// <summary>The values that its deliveries hold.</summary>
     public long LoadedBytes { get; set; }
 
-    public IEnumerable<Lane> Lanes => _lanes.Select(each => each.Value);
+    public IEnumerable<StreamBacklog> Backlogs => _backlogs.Select(each => each.Value);
 
     public Task RunAsync() =>
         Task.WhenAll(
@@ -70,10 +72,10 @@ internal sealed class HeldQueue
     /// <summary>How many rows wait, and since when the oldest does. Any thread may ask.</summary>
     public (long Rows, DateTimeOffset? Oldest) Measure()
     {
-        var parked = Lanes.Where(lane => lane.ParkedEnd > lane.Start).ToList();
-        var oldest = parked.Select(lane => (long?)lane.ParkedVersion).Append(_reader.OldestVersion).Min();
+        var parked = Backlogs.Where(backlog => backlog.ParkedEnd > backlog.Start).ToList();
+        var oldest = parked.Select(backlog => (long?)backlog.ParkedVersion).Append(_reader.OldestVersion).Min();
         return (
-            _reader.Count + parked.Sum(lane => lane.ParkedEnd - lane.Start),
+            _reader.Count + parked.Sum(backlog => backlog.ParkedEnd - backlog.Start),
             oldest is { } version ? RowVersion.ToTime(version) : null
         );
     }
@@ -81,17 +83,17 @@ internal sealed class HeldQueue
     public Task<Dictionary<string, Row>> LoadAsync(List<string> keys) =>
         _loads.RunAsync(() => Provider.Rows.Table.GetManyAsync(keys, Ending), Ending);
 
-    public void Remove(Lane lane)
+    public void Remove(StreamBacklog backlog)
     {
-        _lanes.TryRemove(KeyOf(lane.Stream), out _);
-        if (lane.NextToken.CompareTo(_firstToken) > 0)
-            _firstToken = lane.NextToken;
+        _backlogs.TryRemove(KeyOf(backlog.Stream), out _);
+        if (backlog.NextToken.CompareTo(_firstToken) > 0)
+            _firstToken = backlog.NextToken;
     }
 
     private static (StreamId, int) KeyOf(StreamId stream) => (stream, stream.Namespace.Length);
 
-    private Lane LaneOf(StreamId stream) =>
-        _lanes.GetOrAdd(
+    private StreamBacklog BacklogOf(StreamId stream) =>
+        _backlogs.GetOrAdd(
             KeyOf(stream),
             static (key, queue) => new(new(queue.Provider.Name, key.Stream), queue, queue._firstToken),
             this
@@ -106,7 +108,7 @@ internal sealed class HeldQueue
         var count = 0;
         for (; _reader.Found.TryRead(out var row); count++)
         {
-            LaneOf(row.Stream).Add(row);
+            BacklogOf(row.Stream).Add(row);
             Cache(row);
         }
 
@@ -136,7 +138,7 @@ internal sealed class HeldQueue
         foreach (var parked in found)
         {
             if (!_hasScanned)
-                LaneOf(parked.Stream).BeginWith(parked);
+                BacklogOf(parked.Stream).BeginWith(parked);
             else if (
                 await HasReturnedAsync(parked.Stream, parked.First)
                 || await HasReturnedAsync(parked.Stream, parked.Last)
@@ -154,20 +156,22 @@ internal sealed class HeldQueue
             && !IsKnown();
 
         bool IsKnown() =>
-            _lanes.TryGetValue(KeyOf(stream), out var lane) && position >= lane.Start && position < lane.ParkingEnd;
+            _backlogs.TryGetValue(KeyOf(stream), out var backlog)
+            && position >= backlog.Start
+            && position < backlog.ParkingEnd;
     }
 
     private Task ReportAsync()
     {
         if (Stopwatch.GetElapsedTime(_reportedAt) < Provider.Times.Standstill)
             return Task.CompletedTask;
-        var waiting = Lanes
-            .SelectMany(lane => lane.Couriers)
+        var waiting = Backlogs
+            .SelectMany(backlog => backlog.Deliveries)
             .Where(each => each.Waited >= Provider.Times.Standstill)
             .ToList();
-        foreach (var courier in waiting.OrderByDescending(each => each.Waited).Take(ReportedAtOnce))
+        foreach (var delivery in waiting.OrderByDescending(each => each.Waited).Take(ReportedAtOnce))
         {
-            courier.Report(others: waiting.Count - 1);
+            delivery.Report(others: waiting.Count - 1);
             _reportedAt = Stopwatch.GetTimestamp();
         }
 

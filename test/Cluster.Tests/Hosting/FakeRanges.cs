@@ -76,7 +76,8 @@ internal sealed class FakeRanges
         );
 
         var finder = new LeaderFinder(Nodes, host, ControlOptions.Default, Time);
-        var noCrowd = new MailOptions { MinConcurrentRequests = int.MaxValue }; // so it needs no carrier and no desk
+        // So it needs no carrier and no dispatcher.
+        var noCrowd = new MailOptions { MinConcurrentRequests = int.MaxValue };
         var mail = new Mailbox(new(options.Name, null!, null!, noCrowd, Nodes.Scheduler, () => 0, Time));
         var routes = Routes = new LeaderRoutes(Nodes, host, finder, mail, ControlOptions.Default, Time);
         Cache = new CatalogCache(

@@ -116,7 +116,7 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
     }
 
     /// <summary>Ends the leadership, and lets no node campaign until the result is disposed.</summary>
-    public async Task<HeldTurns> HoldElectionAsync()
+    public async Task<HeldSlots> HoldElectionAsync()
     {
         var turns = new List<IDisposable>();
         await cluster.UntilAsync(async () =>
@@ -133,7 +133,7 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
             turns.Clear();
             return false;
         });
-        return new HeldTurns(turns);
+        return new HeldSlots(turns);
     }
 
     /// <summary>

@@ -147,7 +147,7 @@ public sealed class MemberLivenessTests
         Assert.Equal(VerdictKind.Wait, Enter("e1"));
         Assert.True(Write("d1", "d1", SiloStatus.Active));
         Assert.Equal(VerdictKind.Done, Enter("e1"));
-        Pass(MemberLiveness.Turn.TotalSeconds, "a1", "b1", "c1", "d1", "e1");
+        Pass(MemberLiveness.StartReservation.TotalSeconds, "a1", "b1", "c1", "d1", "e1");
         Assert.Equal(VerdictKind.Done, Enter("f1"));
     }
 

@@ -17,7 +17,7 @@ internal sealed class CatchUpPauses(TimeProvider time)
     /// <summary>Whether to wake a range that has no leader now.</summary>
     /// <param name="range">The range.</param>
     /// <param name="silos">Names the running silos of the voters that lack records.</param>
-    public bool TakeTurn(RangeId range, string silos)
+    public bool TryBegin(RangeId range, string silos)
     {
         var length = Shortest;
         if (_pauses.TryGetValue(range, out var last) && last.Silos == silos)

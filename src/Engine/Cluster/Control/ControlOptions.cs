@@ -38,10 +38,10 @@ internal sealed record ControlOptions
     public TimeSpan LeaseMargin { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How long a voter waits for each one before it, after their leader fell silent.</summary>
-    public TimeSpan Turn { get; init; } = TimeSpan.FromMilliseconds(500);
+    public TimeSpan CampaignStagger { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The same for a range without a leader, whose replicas may have to load first.</summary>
-    public TimeSpan ColdTurn { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan ColdCampaignStagger { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>How long the other voters wait for each round of a transferee's campaign.</summary>
     public TimeSpan TransferGrace { get; init; } = TimeSpan.FromMilliseconds(500);

@@ -63,7 +63,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
             return Ask(search, followed, now);
         search.AsksAll |=
             search.LostAt is not null
-            || now - search.Since > options.ColdTurn
+            || now - search.Since > options.ColdCampaignStagger
             || !search.Range.Nodes.Any(node => health[node].IsUp);
         return FindNext(search, isElecting, hint, health, now);
     }
@@ -104,7 +104,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
             || isElecting
             || awaitsReports
             || awaitsTransferee
-            || !IsTurnOver(search, candidate, pause, health, now)
+            || !IsAttemptOver(search, candidate, pause, health, now)
         )
             return new LocatorEffect.Wait(pause / (age < options.LeaderWait ? 10 : 4));
         return Ask(search, candidate, now);
@@ -154,7 +154,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
     }
 
     /// <summary>
-    /// The nodes take turns. The last known leader comes first, because asking it starts no election.
+    /// Asks one node after the other. The last known leader comes first, because asking it starts no election.
     /// </summary>
     private string? NextCandidate(Search search, string? silent, HealthView health) =>
         health
@@ -164,15 +164,15 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
             .ThenBy(node => node != FoundSince(search.Range.Id, search.Since - options.SearchTime))
             .FirstOrDefault();
 
-    /// <summary>A node whose replica does not open neither wins nor loses, so its turn ends by time.</summary>
-    private bool IsTurnOver(Search search, string next, TimeSpan pause, HealthView health, TimeSpan now)
+    /// <summary>A node whose replica does not open neither wins nor loses, so its attempt ends by time.</summary>
+    private bool IsAttemptOver(Search search, string next, TimeSpan pause, HealthView health, TimeSpan now)
     {
         if (search.Asked is not { } asked)
             return true;
         if (search.LostAt is { } lost)
             return now - lost >= (next == asked ? options.ActionPause : pause);
-        var turn = health[asked].Liveness == Liveness.Answering ? options.ColdTurn : pause;
-        return next != asked && now - search.AskedAt[asked] > turn;
+        var limit = health[asked].Liveness == Liveness.Answering ? options.ColdCampaignStagger : pause;
+        return next != asked && now - search.AskedAt[asked] > limit;
     }
 
     private sealed class Search(ElectionReason reason, TimeSpan since)

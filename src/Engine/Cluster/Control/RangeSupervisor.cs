@@ -55,8 +55,8 @@ internal sealed class RangeSupervisor(ControlOptions options)
         {
             LeaderState.Leading => Lead(facts, due, now),
             LeaderState.WithoutQuorum when !ControlFaults.NeverStepDown => StepDown(facts),
-            LeaderState.Following when IsTurnAfterSilence(facts) => Campaign(ElectionReason.LeaderSilent),
-            LeaderState.None when IsTurnWithoutLeader(facts, now) => Campaign(ElectionReason.AlwaysLed),
+            LeaderState.Following when IsDueAfterSilence(facts) => Campaign(ElectionReason.LeaderSilent),
+            LeaderState.None when IsDueWithoutLeader(facts, now) => Campaign(ElectionReason.AlwaysLed),
             _ => null,
         };
         if (effect is not null)
@@ -91,17 +91,22 @@ internal sealed class RangeSupervisor(ControlOptions options)
         return campaign;
     }
 
-    private bool IsTurnAfterSilence(RangeFacts facts) =>
-        IsTurn(facts, facts.Replica.LeaseOverFor - options.LeaseMargin, options.Turn, except: facts.Replica.LeaderNode);
+    private bool IsDueAfterSilence(RangeFacts facts) =>
+        IsDue(
+            facts,
+            facts.Replica.LeaseOverFor - options.LeaseMargin,
+            options.CampaignStagger,
+            except: facts.Replica.LeaderNode
+        );
 
     /// <summary>A handover or a split may be under way at first. Without a majority no campaign could win.</summary>
-    private bool IsTurnWithoutLeader(RangeFacts facts, TimeSpan now) =>
+    private bool IsDueWithoutLeader(RangeFacts facts, TimeSpan now) =>
         _leaderlessSince is { } since
         && facts.Nodes.Count(node => facts.Health[node].IsUp) * 2 > facts.Order.Length
-        && IsTurn(facts, now - since - options.TransferGrace, options.ColdTurn, except: null);
+        && IsDue(facts, now - since - options.TransferGrace, options.ColdCampaignStagger, except: null);
 
     /// <summary>The voters campaign in turn, so that they do not compete. One that lacks memory comes last.</summary>
-    private static bool IsTurn(RangeFacts facts, TimeSpan waited, TimeSpan turn, string? except)
+    private static bool IsDue(RangeFacts facts, TimeSpan waited, TimeSpan stagger, string? except)
     {
         if (waited <= TimeSpan.Zero || facts.IsDraining)
             return false;
@@ -111,6 +116,6 @@ internal sealed class RangeSupervisor(ControlOptions options)
             .Health.Rank(facts.Nodes.Where(node => node == facts.Self || node != except))
             .ToList()
             .IndexOf(facts.Self);
-        return place >= 0 && waited > turn * (facts.Replica.IsPaused ? place + facts.Order.Length : place);
+        return place >= 0 && waited > stagger * (facts.Replica.IsPaused ? place + facts.Order.Length : place);
     }
 }

@@ -21,7 +21,7 @@ internal interface IReplicaStore
     Failure? Create(ReplicaCreation creation);
 
     /// <returns>The strong replica with this id; or null, and whether it will never be there again.</returns>
-    ValueTask<(ReplicaAcceptor? Acceptor, bool IsLost)> OpenAsync(RangeId range, Guid replica);
+    ValueTask<FoundReplica> OpenAsync(RangeId range, Guid replica);
 
     /// <summary>Reserves room on the disk for a copy. Returns why there is none, or null.</summary>
     Failure? ReserveRoom(RoomRequest request);

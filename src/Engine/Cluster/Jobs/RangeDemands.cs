@@ -63,7 +63,7 @@ internal sealed class RangeDemands(
                     host.FindContender(range) is null
                     && host.FindLeftBehind(range) is { } behind
                     && Array.Exists(behind, voter => nodes.IsUp(voter.Node))
-                    && _catchUps.TakeTurn(
+                    && _catchUps.TryBegin(
                         range,
                         string.Join(
                             ' ',

@@ -33,16 +33,16 @@ public sealed record RingRange(RangeId Id, ulong Token, IReadOnlyList<string> Re
     /// </param>
     public static ulong TokenOf(string keyspace, KeyspacePartitioning partitioning, ReadOnlySpan<byte> start)
     {
-        var turn = HashRing.Token(keyspace);
+        var rotation = HashRing.Token(keyspace);
         Span<byte> place = stackalloc byte[2 * sizeof(ulong)];
         place.Clear();
         if (partitioning == KeyspacePartitioning.Hash)
         {
             start[..Math.Min(start.Length, sizeof(ulong))].CopyTo(place);
-            return unchecked(BinaryPrimitives.ReadUInt64BigEndian(place) + turn);
+            return unchecked(BinaryPrimitives.ReadUInt64BigEndian(place) + rotation);
         }
 
-        BinaryPrimitives.WriteUInt64BigEndian(place, turn);
+        BinaryPrimitives.WriteUInt64BigEndian(place, rotation);
         BinaryPrimitives.WriteUInt64BigEndian(place[sizeof(ulong)..], HashRing.Token(start));
         return HashRing.Token(place);
     }

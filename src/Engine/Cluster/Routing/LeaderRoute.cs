@@ -65,7 +65,7 @@ internal sealed class LeaderRoute(
         }
     }
 
-    /// <summary>Runs while calls wait, and depends on the turns of none of their callers.</summary>
+    /// <summary>Runs while calls wait, and depends on the scheduler of none of their callers.</summary>
     private async Task WatchAsync(CancellationTokenSource source)
     {
         using var replaced = source;

@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Routing;
 internal sealed record MailContext(
     string Self,
     IEnvelopeCarrier Carrier,
-    ILetterDesk Desk,
+    IEnvelopeDispatcher Dispatcher,
     MailOptions Options,
     IScheduler Scheduler,
     Func<ulong> Secrets,
@@ -27,7 +27,7 @@ internal sealed class Mailbox(MailContext context)
     public PeerChannel To(string node) => _nodes.GetOrAdd(node, static (name, shared) => new(name, shared), context);
 
     /// <summary>
-    /// Opens an envelope on another thread, so that no continuation depends on the turns of the caller.
+    /// Opens an envelope on another thread, so that no continuation depends on the caller's scheduler.
     /// </summary>
     public void Receive(Envelope envelope) =>
         context.Scheduler.Post(() =>

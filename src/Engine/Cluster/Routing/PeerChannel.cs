@@ -7,8 +7,8 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Routing;
 
 /// <summary>
-/// The mail with one other node. A request goes as a letter only while many are under way, and the node has just
-/// answered a letter. Any other keeps its own call. That is as fast for a lone request, and its failure can tell that
+/// Batches the requests to one node, but only while many are in flight and the node has just answered a batched one (a
+/// letter). Any other request keeps its own call. That is as fast for a lone request, and its failure can tell that
 /// nothing happened, which a lost letter cannot. Thread-safe.
 /// </summary>
 internal sealed class PeerChannel
@@ -161,14 +161,15 @@ internal sealed class PeerChannel
         return false;
     }
 
-    private bool MayPost() => _node != _context.Self && _context.Desk.MayPost(_node) && _context.Carrier.Reaches(_node);
+    private bool MayPost() =>
+        _node != _context.Self && _context.Dispatcher.MayPost(_node) && _context.Carrier.Reaches(_node);
 
     private void Answer(Letter letter)
     {
-        var reply = new Reply(_outbox, letter.Ticket, _context.Desk);
+        var reply = new Reply(_outbox, letter.Ticket, _context.Dispatcher);
         try
         {
-            if (!_context.Desk.TryAnswer(new(letter.Range), letter.Body, reply))
+            if (!_context.Dispatcher.TryAnswer(new(letter.Range), letter.Body, reply))
                 reply.Return();
         }
         catch (Exception exception)

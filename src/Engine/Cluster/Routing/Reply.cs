@@ -3,9 +3,11 @@ using GrainDb.Interfaces.Nodes;
 namespace GrainDb.Engine.Routing;
 
 /// <summary>The way back to the sender of a letter.</summary>
-internal readonly struct Reply(Outbox outbox, long ticket, ILetterDesk desk)
+internal readonly struct Reply(Outbox outbox, long ticket, IEnvelopeDispatcher dispatcher)
 {
-    /// <summary>Sends the answer when it is there. Returns true, for <see cref="ILetterDesk.TryAnswer"/>.</summary>
+    /// <summary>
+    /// Sends the answer when it is there. Returns true, for <see cref="IEnvelopeDispatcher.TryAnswer"/>.
+    /// </summary>
     public bool With<T>(ValueTask<T> answering)
     {
         _ = SendAsync(answering);
@@ -30,6 +32,6 @@ internal readonly struct Reply(Outbox outbox, long ticket, ILetterDesk desk)
     public void Fail(Exception exception)
     {
         outbox.Add(new(LetterKind.Unanswered, ticket, 0, null), 0);
-        desk.ReportFailure(exception);
+        dispatcher.ReportFailure(exception);
     }
 }

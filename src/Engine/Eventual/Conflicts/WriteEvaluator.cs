@@ -44,7 +44,7 @@ internal static class WriteEvaluator
         var newest = Timestamp.Later(current.NewestTimestamp, context.Newest);
         if (newest == Timestamp.Max)
             return Refuse(ErrorCode.Internal, "the key already has the largest possible timestamp");
-        var at = new Stamp(dot, EventualFaults.StampByClock ? now : Timestamp.Later(now, newest.Next));
+        var at = new NewVersion(dot, EventualFaults.TimestampByClock ? now : Timestamp.Later(now, newest.Next));
         if (CheckKind(policy, write) is { } refusal)
             return refusal;
         return CrdtReading.IsCrdt(policy)
@@ -83,7 +83,7 @@ internal static class WriteEvaluator
         DottedSet current,
         EventualWrite write,
         CausalContext context,
-        Stamp at,
+        NewVersion at,
         Timestamp now,
         out EvaluatedWrite result
     )
@@ -120,7 +120,7 @@ internal static class WriteEvaluator
         DottedSet current,
         EventualWrite write,
         CausalContext context,
-        Stamp at,
+        NewVersion at,
         out EvaluatedWrite result
     )
     {
@@ -150,7 +150,7 @@ internal static class WriteEvaluator
         return CheckSize(write, sibling, result.Set);
     }
 
-    private static byte[] Count(DottedSet current, EventualWrite write, Stamp at)
+    private static byte[] Count(DottedSet current, EventualWrite write, NewVersion at)
     {
         var counter = CrdtReading.Counter(current);
         return (
@@ -158,7 +158,7 @@ internal static class WriteEvaluator
         ).Encode();
     }
 
-    private static DotMapState Change(DottedSet current, EventualWrite write, CausalContext context, Stamp at)
+    private static DotMapState Change(DottedSet current, EventualWrite write, CausalContext context, NewVersion at)
     {
         var map = CrdtReading.Map(current);
         var seen = write.Context.IsEmpty || EventualFaults.RemoveUnseen ? null : context.Seen;
@@ -209,7 +209,7 @@ internal static class WriteEvaluator
 
     private static Failure Refuse(ErrorCode code, string detail) => Failure.NotApplied(code, detail);
 
-    private readonly record struct Stamp(Dot Dot, Timestamp Timestamp);
+    private readonly record struct NewVersion(Dot Dot, Timestamp Timestamp);
 }
 
 /// <summary>The result of a write.</summary>

@@ -93,7 +93,7 @@ internal sealed class GarbageCollection(
     /// </summary>
     /// <returns>The threshold in force.</returns>
     /// <exception cref="GrainDbException">Garbage remains. The replica goes on with it when it can.</exception>
-    public async Task<Timestamp> EraseAsync(RangeLeader leader, CheckpointTurn checkpoints)
+    public async Task<Timestamp> EraseAsync(RangeLeader leader, CheckpointQueue checkpoints)
     {
         if (await leader.Retention.EraseAsync(AllowedIn(leader.Descriptor)) is { } refusal)
             throw new GrainDbException(refusal);

@@ -54,7 +54,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
     public async Task UnloadAsync(RangeId range, CancellationToken cancellationToken)
     {
         var slot = SlotOf(range);
-        using var turn = await InterruptAsync(slot);
+        using var locked = await InterruptAsync(slot);
         await CloseAsync(slot, checkpoint: true, cancellationToken);
     }
 
@@ -202,7 +202,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
         if (!await Storage.Admission || _isStopping || !slot.Life.ShouldOpen())
             return;
         await CloseAsync(slot, checkpoint: false, CancellationToken.None);
-        slot.Checkpoints = new CheckpointTurn((pace, token) => WriteCheckpoint(slot, pace, token), scheduler, time);
+        slot.Checkpoints = new CheckpointQueue((pace, token) => WriteCheckpoint(slot, pace, token), scheduler, time);
         await scheduler.RunAsync(() =>
             slot.Life.Open(byLeader, () => OpenIfDescriptorsAreFree(slot), () => opener.TryDiscardDamaged(slot.Range))
         );
@@ -225,7 +225,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
 
     private async Task CloseIfBrokenAsync(TSlot slot)
     {
-        using var turn = await InterruptAsync(slot);
+        using var locked = await InterruptAsync(slot);
         if (slot.Life.BrokenReason is not null)
             await CloseAsync(slot, checkpoint: false, CancellationToken.None);
     }
@@ -265,7 +265,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
     private async Task RemoveAsync(RangeId range, Func<bool> tryDelete)
     {
         var slot = SlotOf(range);
-        using var turn = await InterruptAsync(slot);
+        using var locked = await InterruptAsync(slot);
         await CloseAsync(slot, checkpoint: false, CancellationToken.None);
         if (!tryDelete())
             return;

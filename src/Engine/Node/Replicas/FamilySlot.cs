@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replicas;
 
 /// <summary>
-/// The place of one range's replica on this node: its life, and the replica while it is in memory. It changes only
+/// Holds one range's replica on this node, open or closed, and its lifecycle. It changes only
 /// under its <see cref="Lock"/>.
 /// </summary>
 internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
@@ -27,7 +27,7 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
     public Task Closing { get; set; } = Task.CompletedTask;
 
     /// <summary>Of the replica that was last in memory; another one with every opening.</summary>
-    public volatile CheckpointTurn? Checkpoints;
+    public volatile CheckpointQueue? Checkpoints;
 
     /// <summary>The replica while it is in memory.</summary>
     public abstract ILoggedReplica? Logged { get; }

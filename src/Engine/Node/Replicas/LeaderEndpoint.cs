@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// Answers the calls to this node's leader of one range. Calls that find a campaign or a handover under way wait for
-/// its end, for a moment. Not thread-safe: a grain gives it turns.
+/// its end, for a moment. Not thread-safe: its grain runs one task at a time.
 /// </summary>
 internal class LeaderEndpoint(
     RangeId range,
@@ -29,7 +29,7 @@ internal class LeaderEndpoint(
     protected RangeId Range => range;
 
     /// <summary>Campaigns unless this node leads, and returns whether it does.</summary>
-    /// <remarks>Callers share a campaign that runs, because each would hold the replica's turn for seconds.</remarks>
+    /// <remarks>Callers share a campaign that runs, because each would hold the acceptor's lock for seconds.</remarks>
     public Task<bool> CampaignAsync(ElectionReason reason) =>
         _campaign is { IsCompleted: false } ? _campaign : _campaign = RunCampaignAsync(reason);
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
@@ -59,8 +60,7 @@ internal sealed class ReplicaHost(
     /// <param name="range">The range.</param>
     /// <param name="replica">The id that is meant; another replica of the range on this node is not touched.</param>
     /// <param name="byLeader">Whether a leader asks, which then fills a replica that has to be rebuilt.</param>
-    /// <returns>The replica; or null, and whether it will never be there again.</returns>
-    public ValueTask<(ReplicaAcceptor? Acceptor, bool IsLost)> FindAsync(RangeId range, Guid replica, bool byLeader)
+    public ValueTask<FoundReplica> FindAsync(RangeId range, Guid replica, bool byLeader)
     {
         var slot = FindSlot(range);
         if (
@@ -69,17 +69,17 @@ internal sealed class ReplicaHost(
             && Volatile.Read(ref slot.FrozenUntil) is > 0 and var until
             && Time.GetTimestamp() < until
         )
-            return new((null, false));
+            return new(FoundReplica.NotNow);
         if (!byLeader)
             slot?.NoticeFailure(); // an append meets it by itself
         if (slot is { Acceptor: { Replica.IsOutOfMemory: false } open, Life.BrokenReason: null })
-            return new(open.Id == replica ? (open, false) : (null, true));
+            return new(open.Id == replica ? new FoundReplica(open) : FoundReplica.Lost);
         return
             Storage.FindReplica(range) is { IsEventual: false } entry
             && entry.Id == replica
             && !Storage.IsRetired(range, replica)
             ? OpenAsync(SlotOf(range), byLeader)
-            : new((null, true));
+            : new(FoundReplica.Lost);
     }
 
     /// <summary>
@@ -291,12 +291,13 @@ internal sealed class ReplicaHost(
 
     private static Failure Unavailable(string why) => Failure.NotApplied(ErrorCode.Unavailable, why);
 
-    private async ValueTask<(ReplicaAcceptor? Acceptor, bool IsLost)> OpenAsync(ReplicaSlot slot, bool byLeader)
+    private async ValueTask<FoundReplica> OpenAsync(ReplicaSlot slot, bool byLeader)
     {
         using (await slot.Lock.EnterAsync())
             await UseAsync(slot, byLeader);
-        // Of a slot that was removed: nothing, for now.
-        return slot.Life.BrokenReason is null ? (slot.Acceptor, false) : (null, slot.Life.IsLost);
+        if (slot.Life.BrokenReason is not null)
+            return slot.Life.IsLost ? FoundReplica.Lost : FoundReplica.NotNow;
+        return slot.Acceptor is { } open ? new(open) : FoundReplica.NotNow; // the slot may have been removed
     }
 
     private async Task EndLeadershipAsync(ReplicaSlot slot, string transferee)

@@ -68,7 +68,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         : Acceptor is { ExpectsLeader: false } follower ? follower.SilentFor
         : TimeSpan.Zero;
 
-    /// <summary>Notes whom a leader that ends leaves behind.</summary>
+    /// <summary>Records which voters lag when this leader stops.</summary>
     public void NoteEnd(RangeLeader leader)
     {
         Debug.Assert(Lock.IsTaken);

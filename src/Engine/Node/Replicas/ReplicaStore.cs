@@ -1,5 +1,4 @@
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Replication;
 using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
@@ -25,7 +24,7 @@ internal sealed class ReplicaStore(NodeStorage storage, ReplicaHost host, Incomi
 
     public Failure? Create(ReplicaCreation creation) => storage.CreateReplicas(creation);
 
-    public ValueTask<(ReplicaAcceptor? Acceptor, bool IsLost)> OpenAsync(RangeId range, Guid replica) =>
+    public ValueTask<FoundReplica> OpenAsync(RangeId range, Guid replica) =>
         host.FindAsync(range, replica, byLeader: false);
 
     public Failure? ReserveRoom(RoomRequest request) => copies.Reserve(request);

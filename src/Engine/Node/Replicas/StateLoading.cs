@@ -61,7 +61,7 @@ internal sealed class StateLoading(IScheduler scheduler, TimeProvider time, ILog
                 continue;
             }
 
-            using var turn = await _loading.EnterAsync();
+            using var locked = await _loading.EnterAsync();
             try
             {
                 for (

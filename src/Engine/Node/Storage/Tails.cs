@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Engine.Storage;
 
 /// <summary>
-/// Gives tails to logs that are not open. A tail that its log cannot take is parked in a file of its own, so that the
-/// journal and the other ranges go on without that log.
+/// Replays journal records (a tail) into the logs of closed replicas. A tail that its log cannot take is parked in a
+/// file of its own, so that the journal and the other ranges go on without that log.
 /// <para>
 /// What holds: a tail goes only when it is durable in its segment, or the manifest has retired its replica or noted its
 /// loss. A parked file counts just while the manifest says so, and its log does not open meanwhile.

@@ -115,7 +115,7 @@ internal sealed class ChangeWalks(Leadership leadership)
 
             if (await walking is { } unread)
                 return unread;
-            if (slices % SnapshotReading.SlicesPerTurn == 0)
+            if (slices % SnapshotReading.SlicesPerYield == 0)
                 await Task.Yield();
         }
 

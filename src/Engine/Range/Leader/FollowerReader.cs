@@ -137,7 +137,7 @@ public sealed class FollowerReader(
                 };
             }
 
-            if (slices % SnapshotReading.SlicesPerTurn == 0)
+            if (slices % SnapshotReading.SlicesPerYield == 0)
                 await Task.Yield();
         }
     }

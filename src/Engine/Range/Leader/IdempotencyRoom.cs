@@ -29,10 +29,10 @@ internal sealed class IdempotencyRoom(Leadership leadership, ProposalQueue propo
         _replica.Options.Memory.Level >= MemoryLevel.Tight || leadership.Log!.Room.QuorumMemory >= MemoryLevel.Full;
 
     /// <summary>Returns the terms to log with a stamp; null without a stamp.</summary>
-    public StampTerms? TermsOf(IdempotencyStamp? stamp) => stamp is null ? null : _bounds.TermsOf(stamp);
+    public IdempotencyTerms? TermsOf(IdempotencyStamp? stamp) => stamp is null ? null : _bounds.TermsOf(stamp);
 
     /// <summary>Returns the refusal of a new key; null if it may be logged.</summary>
-    public Failure? CheckCapacity(StampTerms? terms)
+    public Failure? CheckCapacity(IdempotencyTerms? terms)
     {
         Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         return terms is { } wanted ? _replica.Transactions.Idempotency.CheckCapacity(wanted) : null;

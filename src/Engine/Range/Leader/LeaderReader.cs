@@ -176,7 +176,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 break;
 
             await ready;
-            if (slices % SnapshotReading.SlicesPerTurn == 0)
+            if (slices % SnapshotReading.SlicesPerYield == 0)
                 await Task.Yield();
         }
 
@@ -514,7 +514,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// <summary>
     /// Returns the reading of the local clock up to which a version may have been acknowledged before the transaction
     /// began. After the transaction's first contact with this node it is the reading from that time. But it is not
-    /// below the beginning of this leadership, because another clock stamped earlier versions.
+    /// below the beginning of this leadership, because the timestamps of earlier versions are from another clock.
     /// </summary>
     private Timestamp UncertainUpTo(TransactionReader reader)
     {

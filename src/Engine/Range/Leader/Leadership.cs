@@ -104,7 +104,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public ReplicatedLog? Log { get; private set; }
 
     /// <summary>
-    /// The timestamp of the leader's first record. This node's clock stamped everything above it. Guarded by the gate.
+    /// The timestamp of the leader's first record. All above it are from this node's clock. Guarded by the gate.
     /// </summary>
     public Timestamp Began { get; private set; }
 

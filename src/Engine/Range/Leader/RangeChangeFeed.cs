@@ -272,7 +272,7 @@ public sealed class RangeChangeFeed
             if (await walking is not null || !isMore)
                 return;
 
-            if (slices % SnapshotReading.SlicesPerTurn == 0)
+            if (slices % SnapshotReading.SlicesPerYield == 0)
                 await Task.Yield();
         }
     }

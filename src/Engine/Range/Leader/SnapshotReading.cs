@@ -7,8 +7,8 @@ namespace GrainDb.Engine.Ranges;
 /// <summary>Reads a store at a timestamp, for leaders and followers.</summary>
 internal static class SnapshotReading
 {
-    /// <summary>After this many slices other work gets a turn.</summary>
-    public const int SlicesPerTurn = 8;
+    /// <summary>After this many slices a read yields to other work.</summary>
+    public const int SlicesPerYield = 8;
 
     /// <summary>The most rows that are read while the gate is held.</summary>
     private const int ScanSliceRows = 512;

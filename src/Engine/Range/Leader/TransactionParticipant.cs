@@ -175,7 +175,7 @@ internal sealed class TransactionParticipant(
         CommitCodec.Encode(head, writes, commit, payload);
         var record = new TransactionalRecord(RangeRecordType.Commit, payload.WrittenSpan.ToArray(), head.Transaction)
         {
-            StampKey = head.Stamp?.Key,
+            IdempotencyKey = head.Stamp?.Key,
             IsForOthers = head.Others.Length > 0,
         };
         if (
@@ -322,7 +322,7 @@ internal sealed class TransactionParticipant(
         if (FindStamp(work.Idempotency, holdsElsewhere ? work.Transaction : TransactionId.None, timeout) is { } stamp)
             return stamp.To(record => new RangeCommitResult { CommitTimestamp = record.Version, Repeated = record });
 
-        // StampLookup only asks for the stamp, so no key may stand in its way.
+        // IdempotencyLookup only asks for the stamp, so no key may stand in its way.
         if (work is { Writes: [], Idempotency: not null })
             return Committed(proposals.Answer(ProposalQueue.Done, dependsOnProposal: false));
         if (CheckDeadline(work.Deadline, _replica.Clock.Now()) is { } over)
@@ -617,13 +617,13 @@ internal sealed class TransactionParticipant(
     /// any transaction.
     /// </param>
     /// <param name="timeout">The end of the waiting.</param>
-    private Stamped? FindStamp(IdempotencyStamp? stamp, TransactionId own, long timeout) =>
+    private IdempotencyStatus? FindStamp(IdempotencyStamp? stamp, TransactionId own, long timeout) =>
         stamp is null
             ? null
             : FindStamp(stamp, stamp.Key, own, timeout)
                 ?? (stamp.OtherKey is { } other ? FindStamp(stamp, other, own, timeout) : null);
 
-    private Stamped? FindStamp(IdempotencyStamp stamp, string key, TransactionId own, long timeout)
+    private IdempotencyStatus? FindStamp(IdempotencyStamp stamp, string key, TransactionId own, long timeout)
     {
         if (State.FindResult(key) is { } stored)
             return stored.RequestHash == stamp.RequestHash ? new(stored.Record, null, null, null) : OtherRequest();
@@ -659,7 +659,7 @@ internal sealed class TransactionParticipant(
 
         bool IsSame(IdempotencyStamp before) => before.RequestHash == stamp.RequestHash;
 
-        Stamped OtherRequest() =>
+        IdempotencyStatus OtherRequest() =>
             Refused(
                 Failure.NotApplied(
                     ErrorCode.IdempotencyMismatch,
@@ -667,14 +667,14 @@ internal sealed class TransactionParticipant(
                 )
             );
 
-        static Stamped Refused(Failure failure) => new(null, null, failure, null);
+        static IdempotencyStatus Refused(Failure failure) => new(null, null, failure, null);
     }
 
     /// <summary>
     /// What is known for an idempotency key: a result, which may still be proposed; a failure; or a transaction to wait
     /// for.
     /// </summary>
-    private readonly record struct Stamped(
+    private readonly record struct IdempotencyStatus(
         IdempotencyRecord? Result,
         Task<WriteResult>? Storing,
         Failure? Failure,

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Ranges;
 internal sealed record TransactionalRecord(byte Type, byte[] Payload, TransactionId Transaction)
 {
     /// <summary>For a commit: the idempotency key of its result.</summary>
-    public string? StampKey { get; init; }
+    public string? IdempotencyKey { get; init; }
 
     /// <summary>For a commit: whether it also decides for other ranges.</summary>
     public bool IsForOthers { get; init; }

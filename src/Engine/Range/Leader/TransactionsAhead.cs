@@ -67,7 +67,7 @@ internal sealed class TransactionsAhead
                 break;
             case RangeRecordType.Commit:
                 _commits.Remove(record.Transaction);
-                if (record.StampKey is { } key)
+                if (record.IdempotencyKey is { } key)
                     _stamps.Remove(key);
                 if (record.IsForOthers)
                     Unsettled--;

@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Replication;
 /// records and says so. Committed records are never truncated. A crash forgets the commit position and closed time; the
 /// next leader tells them again, or a <see cref="CommitHint"/>.
 /// </para>
-/// Public members may be called on any thread. The others say whether they need the replica's turn
+/// Public members may be called on any thread. The others say whether they need the acceptor's lock
 /// (<see cref="ReplicaAcceptor"/>), its gate, or both.
 /// </summary>
 public sealed class LogApplier
@@ -22,16 +22,16 @@ public sealed class LogApplier
     private const int SliceRecords = 256;
 
     /// <summary>
-    /// Records, and bytes of their payloads, applied in one turn, so that a backlog delays no append.
+    /// Records, and bytes of their payloads, applied at once, so that a backlog delays no append.
     /// </summary>
-    private const int TurnRecords = 4096;
-    private const int TurnBytes = 1 << 20;
+    private const int MaxRecordsAtOnce = 4096;
+    private const int MaxBytesAtOnce = 1 << 20;
 
     private readonly RangeReplica _replica;
     private readonly ReplicationOptions _options;
-    private readonly Lock _turn;
+    private readonly Lock _logLock;
 
-    // Records of the log that are not applied. Used in the turn.
+    // Records of the log that are not applied. Guarded by the acceptor's lock.
     private readonly UnappliedRecords _unapplied = new();
 
     // Guarded by the gate, as the commit position is. A closed timestamp counts once the replica has applied up to its
@@ -41,9 +41,9 @@ public sealed class LogApplier
     // Only grows, unless a snapshot replaces the log.
     private Lsn _commit;
 
-    internal LogApplier(RangeReplica replica, ReplicationOptions options, Lock turn)
+    internal LogApplier(RangeReplica replica, ReplicationOptions options, Lock logLock)
     {
-        _turn = turn;
+        _logLock = logLock;
         _replica = replica;
         _options = options;
         _commit = replica.AppliedLsn;
@@ -96,8 +96,8 @@ public sealed class LogApplier
         }
     }
 
-    /// <summary>Whether this thread has the replica's turn. For assertions.</summary>
-    internal bool IsInTurn => _turn.IsHeldByCurrentThread;
+    /// <summary>Whether this thread holds the acceptor's lock. For assertions.</summary>
+    internal bool HoldsLogLock => _logLock.IsHeldByCurrentThread;
 
     /// <summary>The applied position, and the newest timestamp that is closed with it.</summary>
     internal (Lsn Lsn, Timestamp Closed) Applied
@@ -162,22 +162,22 @@ public sealed class LogApplier
     /// <summary>Keeps records that were appended in memory until they are applied, within bounds.</summary>
     internal void Keep(Lsn first, Lsn last, ReadOnlyMemory<byte> records)
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         _unapplied.Add(first, last, records, _replica.Options.Memory.Shrink(_options.MaxUnappliedBytes));
     }
 
     /// <summary>The log was cut at an LSN; no record after it was committed.</summary>
     internal void Truncate(Lsn from)
     {
-        Debug.Assert(IsInTurn && _replica.Gate.IsHeldByCurrentThread);
+        Debug.Assert(HoldsLogLock && _replica.Gate.IsHeldByCurrentThread);
         _unapplied.TruncateSuffix(from);
         _closed.DropPending();
     }
 
-    /// <summary>A snapshot replaced log and state. In the turn; takes the gate.</summary>
+    /// <summary>A snapshot replaced log and state. Requires the acceptor's lock; takes the gate.</summary>
     internal void Replace(Lsn applied)
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         lock (_replica.Gate)
         {
             Truncate(Lsn.Zero);
@@ -186,7 +186,7 @@ public sealed class LogApplier
     }
 
     /// <summary>
-    /// Applies committed records, from memory where they are still there, as many as one turn may take. In the turn;
+    /// Applies committed records, from memory where they are still there, up to a limit. Requires the acceptor's lock;
     /// takes the gate for slices.
     /// </summary>
     /// <returns>Whether nothing is left.</returns>
@@ -195,7 +195,7 @@ public sealed class LogApplier
     /// </exception>
     internal bool ApplySome()
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         if (!_replica.IsLoaded)
             return true;
         var commit = CommitLsn;
@@ -204,7 +204,7 @@ public sealed class LogApplier
             using var records = _unapplied.From(_replica.AppliedLsn.Next, _replica.Log).GetEnumerator();
             for (
                 var (count, bytes) = (0, 0L);
-                _replica.AppliedLsn < commit && count < TurnRecords && bytes < TurnBytes;
+                _replica.AppliedLsn < commit && count < MaxRecordsAtOnce && bytes < MaxBytesAtOnce;
                 count += SliceRecords
             )
             {
@@ -212,7 +212,7 @@ public sealed class LogApplier
                 {
                     for (
                         var slice = 0;
-                        slice < SliceRecords && _replica.AppliedLsn < commit && bytes < TurnBytes;
+                        slice < SliceRecords && _replica.AppliedLsn < commit && bytes < MaxBytesAtOnce;
                         slice++
                     )
                     {

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Replication;
 /// Makes one replica's log equal to a leader's: equal records stay, the first one that differs is cut off with all that
 /// follow it, and missing ones are appended.
 /// <para>
-/// What holds: no committed record is ever truncated. Every member is called in the replica's turn
+/// What holds: no committed record is ever truncated. Every member is called under the acceptor's lock
 /// (<see cref="ReplicaAcceptor"/>).
 /// </para>
 /// </summary>
@@ -30,7 +30,7 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
     /// <exception cref="InvalidDataException">The records contradict what is committed here.</exception>
     public Lsn Merge(Lsn prev, ReadOnlyMemory<byte> records, Lsn committed = default)
     {
-        Debug.Assert(applier.IsInTurn);
+        Debug.Assert(applier.HoldsLogLock);
         var incoming = LogWindow.EndOf(records, prev);
         if (
             incoming.Last <= _log.LastLsn
@@ -56,7 +56,7 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
     /// <summary>Whether the log has this record, or had it.</summary>
     public bool Matches(Lsn lsn, Epoch epoch)
     {
-        Debug.Assert(applier.IsInTurn);
+        Debug.Assert(applier.HoldsLogLock);
         // What precedes the log is in a checkpoint: committed, and so equal everywhere.
         return !_log.TryGetEpoch(lsn, out var here) ? lsn <= replica.AppliedLsn : here == epoch;
     }

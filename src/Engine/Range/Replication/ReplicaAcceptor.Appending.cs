@@ -28,7 +28,7 @@ public sealed partial class ReplicaAcceptor
         ArgumentNullException.ThrowIfNull(request);
         IContender? deposed;
         AppendAnswer answer;
-        lock (_turn)
+        lock (_logLock)
             answer = Append(request, out deposed);
         deposed?.OnDeposed(request.Epoch);
         return answer;
@@ -55,7 +55,7 @@ public sealed partial class ReplicaAcceptor
         }
         finally
         {
-            _turn.Exit();
+            _logLock.Exit();
         }
 
         deposed?.OnDeposed(request.Epoch);
@@ -65,15 +65,15 @@ public sealed partial class ReplicaAcceptor
     private bool TryEnter(TimeSpan timeout)
     {
         if (timeout <= TimeSpan.Zero)
-            return _turn.TryEnter();
-        Interlocked.Increment(ref _turnWaiters);
+            return _logLock.TryEnter();
+        Interlocked.Increment(ref _logLockWaiters);
         try
         {
-            return _turn.TryEnter(timeout);
+            return _logLock.TryEnter(timeout);
         }
         finally
         {
-            Interlocked.Decrement(ref _turnWaiters);
+            Interlocked.Decrement(ref _logLockWaiters);
         }
     }
 
@@ -88,7 +88,7 @@ public sealed partial class ReplicaAcceptor
 
     private void GrantLease(AppendRequest request)
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         Debug.Assert(
             request.Epoch == Replica.Promise.PromisedEpoch || ReplicationFaults.SkipEpochCheck,
             "only the leader of the promised epoch appends and gets a lease"
@@ -106,7 +106,7 @@ public sealed partial class ReplicaAcceptor
         (Lsn Lsn, RangeConfiguration Configuration)[] configurations
     )
     {
-        lock (_turn)
+        lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             if (!StandsBy(epoch, candidate))
@@ -126,7 +126,7 @@ public sealed partial class ReplicaAcceptor
     internal void EnsureRoom(WalBatch batch, bool mayUseReserve)
     {
         var room = RecordRoom.OfOwn(batch, mayUseReserve);
-        lock (_turn)
+        lock (_logLock)
         {
             try
             {
@@ -150,7 +150,7 @@ public sealed partial class ReplicaAcceptor
     /// </returns>
     internal Lsn? TryAdopt(Epoch epoch, Candidate candidate, Lsn prev, Epoch prevEpoch, ReadOnlyMemory<byte> records)
     {
-        lock (_turn)
+        lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             if (
@@ -170,7 +170,7 @@ public sealed partial class ReplicaAcceptor
     public FetchAnswer Fetch(FetchRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        lock (_turn)
+        lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             var stands = ReplicationFaults.UnfencedFetch || StandsBy(request.Epoch, request.Candidate);
@@ -190,7 +190,7 @@ public sealed partial class ReplicaAcceptor
 
     private bool StandsBy(Epoch epoch, Candidate candidate)
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         return Replica.Promise is var promise
             && (promise.PromisedEpoch, promise.PromisedNonce, promise.PromisedNode)
                 == (epoch, candidate.Nonce, candidate.Node);
@@ -199,7 +199,7 @@ public sealed partial class ReplicaAcceptor
     /// <summary>Accepts the sender as the leader of its epoch; otherwise says why not.</summary>
     private AppendOutcome? Follow(Guid replica, Epoch epoch, Candidate leader, Timestamp clock, out IContender? deposed)
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         deposed = null;
         if (replica != Id)
             return AppendOutcome.UnknownReplica;
@@ -260,7 +260,7 @@ public sealed partial class ReplicaAcceptor
     /// <summary>Answers an append, up to whose end the log is durable and equals the leader's.</summary>
     private AppendAnswer Acknowledge(AppendRequest request, Lsn verified)
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         Debug.Assert(verified <= Replica.Log.LastLsn, "what an answer acknowledges is in the log");
         var log = Replica.Log;
         var bound = ReplicationFaults.CommitUnverified ? log.LastLsn : verified;
@@ -318,7 +318,7 @@ public sealed partial class ReplicaAcceptor
     /// </summary>
     private void GiveVoteUp()
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         _recovery = Guid.NewGuid(); // a late message about an earlier one must not end it
         Replica.WritePromise(Replica.Promise with { ReplicaState = (byte)ReplicaState.Recovering });
     }

@@ -25,7 +25,7 @@ public sealed partial class ReplicaAcceptor
     {
         get
         {
-            Debug.Assert(IsInTurn);
+            Debug.Assert(HoldsLogLock);
             return _filling || (IsUnfilled && _time.GetElapsedTime(_opened) < _options.FillTimeout);
         }
     }
@@ -70,7 +70,7 @@ public sealed partial class ReplicaAcceptor
     )
     {
         SnapshotInstall install;
-        lock (_turn)
+        lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             if (!IsUnfilled)
@@ -97,7 +97,7 @@ public sealed partial class ReplicaAcceptor
             if (!tryCopy(sink is null ? install.WriteBlock : sink.Write, sink))
                 return false;
             sink?.Finish();
-            lock (_turn)
+            lock (_logLock)
             {
                 ObjectDisposedException.ThrowIf(_disposed, this);
                 if (!Replica.TryInstall(install))
@@ -109,7 +109,7 @@ public sealed partial class ReplicaAcceptor
         }
         finally
         {
-            lock (_turn)
+            lock (_logLock)
             {
                 _filling = false;
                 if (_disposed)

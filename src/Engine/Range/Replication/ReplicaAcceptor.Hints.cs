@@ -27,7 +27,7 @@ public sealed partial class ReplicaAcceptor
     /// <exception cref="IOException">The log cannot be read.</exception>
     public void TakeHint(CommitHint hint)
     {
-        lock (_turn)
+        lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             if (_log.Matches(hint.Lsn, hint.Epoch))

@@ -13,7 +13,7 @@ public sealed partial class ReplicaAcceptor
     /// <returns>False if it must go to <see cref="Append(AppendRequest)"/>.</returns>
     internal bool TryStage(AppendRequest request, JournalFrame frame)
     {
-        if (!_turn.TryEnter())
+        if (!_logLock.TryEnter())
             return false;
         var isStaged = false;
         try
@@ -27,7 +27,7 @@ public sealed partial class ReplicaAcceptor
         finally
         {
             if (!isStaged)
-                _turn.Exit();
+                _logLock.Exit();
         }
     }
 
@@ -45,7 +45,7 @@ public sealed partial class ReplicaAcceptor
         }
         finally
         {
-            _turn.Exit();
+            _logLock.Exit();
         }
     }
 
@@ -53,11 +53,11 @@ public sealed partial class ReplicaAcceptor
     /// <returns>False if it must go to <see cref="TryAppendOwn"/>.</returns>
     internal bool TryStageOwn(WalBatch batch, Epoch epoch, Candidate candidate, JournalFrame frame)
     {
-        if (!_turn.TryEnter())
+        if (!_logLock.TryEnter())
             return false;
         if (!_disposed && StandsBy(epoch, candidate) && Replica.Log.TryStage(batch.Bytes, frame))
             return true;
-        _turn.Exit();
+        _logLock.Exit();
         return false;
     }
 
@@ -65,7 +65,7 @@ public sealed partial class ReplicaAcceptor
     internal bool SettleOwn(JournalFrame frame)
     {
         var isDurable = Replica.Log.Settle(frame);
-        _turn.Exit();
+        _logLock.Exit();
         return isDurable;
     }
 

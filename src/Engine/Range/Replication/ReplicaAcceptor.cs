@@ -21,24 +21,24 @@ namespace GrainDb.Engine.Replication;
 /// promised one. What is applied is committed, and is never truncated. After a crash the promise and the log are as
 /// they were last answered.
 /// </para>
-/// Every call blocks for its disk work. Calls may come from several threads; they take turns. What changes the log is
-/// done by parts that are called in the turn: <see cref="LogMerger"/>, <see cref="SnapshotReceiver"/>,
+/// Every call blocks for its disk work. Calls may come from several threads; one runs at a time. What changes the log
+/// is done by parts that are called under its lock: <see cref="LogMerger"/>, <see cref="SnapshotReceiver"/>,
 /// <see cref="LogApplier"/>. Source: Raft (Ongaro, 2014) with a leader suggested from outside, and leases as in its
 /// section 6.4.1.
 /// </summary>
 public sealed partial class ReplicaAcceptor : IDisposable
 {
-    /// <summary>How long a backlog lets others take the turn first.</summary>
+    /// <summary>How long a backlog lets others take the lock first.</summary>
     private static readonly TimeSpan MaxYield = TimeSpan.FromMilliseconds(2);
 
     /// <summary>Keys that one hold of the gate examines for garbage.</summary>
     private const int CollectedPerSlice = 2_000;
 
     // Held by every change of the log's end or the hard state. Taken before the replica's gate, never after.
-    private readonly Lock _turn = new();
+    private readonly Lock _logLock = new();
 
-    // How many wait for the turn with a short timeout. Interlocked.
-    private int _turnWaiters;
+    // How many wait for the lock with a short timeout. Interlocked.
+    private int _logLockWaiters;
 
     private readonly ReplicationOptions _options;
     private readonly TimeProvider _time;
@@ -69,7 +69,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
         _options = options;
         _time = time;
         _opened = time.GetTimestamp();
-        Applier = new LogApplier(replica, options, _turn);
+        Applier = new LogApplier(replica, options, _logLock);
         _log = new LogMerger(replica, Applier);
         _snapshots = new SnapshotReceiver(replica, _log, Applier);
 
@@ -89,8 +89,8 @@ public sealed partial class ReplicaAcceptor : IDisposable
         bool HoldsRange { get; }
 
         /// <summary>
-        /// Ends its lease, and its own replica counts for it no more. Quick and without locks: called in the replica's
-        /// turn.
+        /// Ends its lease, and its own replica counts for it no more. Quick and without locks: called under the
+        /// acceptor's lock.
         /// </summary>
         void Fence();
 
@@ -170,7 +170,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
         ArgumentNullException.ThrowIfNull(request);
         IContender? deposed;
         PromiseAnswer answer;
-        lock (_turn)
+        lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             if (CheckPromise(request) is { } refusal)
@@ -194,7 +194,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     public void Release(ReleaseNotice notice)
     {
         ArgumentNullException.ThrowIfNull(notice);
-        lock (_turn)
+        lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             TryRelease(notice);
@@ -204,7 +204,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>The same, also for a closed replica: its leases outlive it.</summary>
     internal void TryRelease(ReleaseNotice notice)
     {
-        lock (_turn)
+        lock (_logLock)
         {
             if (
                 notice.Replica != Id
@@ -223,7 +223,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     internal void SetContender(IContender contender)
     {
         IContender? deposed;
-        lock (_turn)
+        lock (_logLock)
         {
             deposed = TakeDeposed(contender.Candidate);
             _contender = contender;
@@ -237,7 +237,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>The contender is gone.</summary>
     internal void ClearContender(IContender contender)
     {
-        lock (_turn)
+        lock (_logLock)
         {
             if (_contender == contender)
                 _contender = null;
@@ -247,9 +247,9 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        lock (_turn)
+        lock (_logLock)
         {
-            // Calls that wait for their turn must see it: another acceptor may be opened on these files.
+            // Calls that wait for the lock must see it: another acceptor may be opened on these files.
             _disposed = true;
             _snapshots.Dispose();
             _log.Dispose();
@@ -264,7 +264,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
         ArgumentNullException.ThrowIfNull(chunk);
         IContender? deposed;
         SnapshotAnswer answer;
-        lock (_turn)
+        lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             if (Follow(chunk.Replica, chunk.Epoch, chunk.Sender, chunk.Timestamp, out deposed) is { } refusal)
@@ -296,7 +296,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
                 Replica.Options.Runs?.AwaitRoom();
             else if (mayPause && MustPause)
                 return;
-            lock (_turn)
+            lock (_logLock)
             {
                 ObjectDisposedException.ThrowIf(_disposed, this);
                 if (Applier.ApplySome())
@@ -307,8 +307,8 @@ public sealed partial class ReplicaAcceptor : IDisposable
             var isCollecting = Replica.Options.Memory.Level >= MemoryLevel.Full && Replica.HasGarbage;
             while (isCollecting)
                 isCollecting = !Replica.CollectGarbageSlice(CollectedPerSlice);
-            if (Volatile.Read(ref _turnWaiters) > 0)
-                SpinWait.SpinUntil(() => Volatile.Read(ref _turnWaiters) == 0, MaxYield);
+            if (Volatile.Read(ref _logLockWaiters) > 0)
+                SpinWait.SpinUntil(() => Volatile.Read(ref _logLockWaiters) == 0, MaxYield);
         }
     }
 
@@ -326,7 +326,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// </summary>
     internal void CommitAndApply(Lsn upTo)
     {
-        lock (_turn)
+        lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             Applier.Commit(upTo);
@@ -338,14 +338,14 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>Answers like a promise without promising, for a deliberate error.</summary>
     internal PromiseAnswer Peek()
     {
-        lock (_turn)
+        lock (_logLock)
             return Granted();
     }
 
     /// <summary>For the same deliberate error: promises late, whatever was promised meanwhile.</summary>
     internal void ForcePromise(Epoch epoch, Candidate candidate)
     {
-        lock (_turn)
+        lock (_logLock)
             RecordPromise(epoch, candidate);
     }
 
@@ -361,7 +361,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
 
     private PromiseAnswer? CheckPromise(PromiseRequest request)
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         if (request.Replica != Id)
             return Answer(PromiseOutcome.UnknownReplica);
         if ((IsRecovering && !ReplicationFaults.RecoveringVotes) || Replica.Log.Status == WalStatus.Broken)
@@ -410,8 +410,8 @@ public sealed partial class ReplicaAcceptor : IDisposable
         }
     }
 
-    /// <summary>Whether this thread has the turn, and has not taken it after the gate. For assertions.</summary>
-    private bool IsInTurn => _turn.IsHeldByCurrentThread && !Replica.Gate.IsHeldByCurrentThread;
+    /// <summary>Whether this thread holds the lock, and has not taken it after the gate. For assertions.</summary>
+    private bool HoldsLogLock => _logLock.IsHeldByCurrentThread && !Replica.Gate.IsHeldByCurrentThread;
 
     private Candidate Promised => new(Replica.Promise.PromisedNode, Replica.Promise.PromisedNonce);
 
@@ -426,7 +426,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>Makes the promise durable if it is new.</summary>
     private void RecordPromise(Epoch epoch, Candidate candidate)
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         Debug.Assert(
             epoch >= Replica.Promise.PromisedEpoch || ReplicationFaults.NoSelfPromise,
             "the promised epoch never falls"
@@ -445,7 +445,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>Removes the contender on this node if the replica follows another one now.</summary>
     private IContender? TakeDeposed(Candidate follows)
     {
-        Debug.Assert(IsInTurn);
+        Debug.Assert(HoldsLogLock);
         if (_contender is not { } contender || contender.Candidate == follows)
             return null;
         _contender = null;

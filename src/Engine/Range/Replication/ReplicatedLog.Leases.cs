@@ -102,7 +102,7 @@ internal sealed partial class ReplicatedLog
     {
         if (IsDiskStalled())
         {
-            // On another thread: the batch holds the own replica's turn, for which the end of leadership may have to
+            // On another thread: the batch holds the own acceptor's lock, for which the end of leadership may have to
             // wait.
             _schedule(() =>
                 End(
@@ -240,8 +240,8 @@ internal sealed partial class ReplicatedLog
     }
 
     /// <summary>
-    /// Closes timestamps shortly before the clock. Every record is stamped and enqueued under the replica's gate, so
-    /// all records after the last one are above the clock. Never beyond what a quorum keeps a successor above.
+    /// Closes timestamps shortly before the clock. Every record gets its timestamp and is enqueued under the replica's
+    /// gate, so all records after the last one are above the clock. Never beyond what a quorum keeps a successor above.
     /// </summary>
     private void CloseTimestamps()
     {

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Replication;
 /// Receives a snapshot for one replica: the blocks of a leader's checkpoint, in order, each with its CRC. The complete
 /// snapshot replaces log and state. An interrupted transfer continues, also in a later epoch; another checkpoint starts
 /// a new one. A crash before the end leaves log and state as they were.
-/// <para>Every member is called in the replica's turn (<see cref="ReplicaAcceptor"/>).</para>
+/// <para>Every member is called under the acceptor's lock (<see cref="ReplicaAcceptor"/>).</para>
 /// </summary>
 internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogApplier applier) : IDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
     /// <exception cref="WalBrokenException">The log failed: the replica is broken.</exception>
     public SnapshotAnswer Receive(SnapshotChunk chunk)
     {
-        Debug.Assert(applier.IsInTurn);
+        Debug.Assert(applier.HoldsLogLock);
         if (!IsNeeded(chunk))
             return Wanted(chunk.Count);
         if (_first is not null && !IsOfSameCheckpoint(chunk, _first))
@@ -128,7 +128,7 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
     /// <summary>Ends the transfer, and removes what it has left unfinished.</summary>
     public void GiveUp()
     {
-        Debug.Assert(applier.IsInTurn);
+        Debug.Assert(applier.HoldsLogLock);
         using var install = _install;
         using var sink = _sink;
         (_first, _written, _install, _repair, _sink) = (null, 0, null, null, null);

@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.State;
 
-/// <summary>A result that was logged without <see cref="Records.StampTerms"/>.</summary>
+/// <summary>A result that was logged without <see cref="Records.IdempotencyTerms"/>.</summary>
 /// <param name="Stamp">The idempotency key, the hash of the request and the answer.</param>
 /// <param name="Version">The commit timestamp.</param>
 /// <param name="Existed">Whether the first key had a live version before.</param>

@@ -25,7 +25,7 @@ public sealed record IdempotencyBounds(TimeSpan Guarantee, long RoomBytes)
             RoomBytes = Math.Clamp((heapBytes / 16) >> 20 << 20, 1 << 20, Default.RoomBytes),
         };
 
-    internal StampTerms TermsOf(IdempotencyStamp stamp) =>
+    internal IdempotencyTerms TermsOf(IdempotencyStamp stamp) =>
         stamp.Lifetime > TimeSpan.Zero && stamp.Lifetime <= TransactionLimits.MaxIdempotencyLifetime
             ? new(stamp.Lifetime, IsBrief: true, stamp.Scope, RoomBytes)
             : new(Guarantee, IsBrief: false, stamp.Scope, RoomBytes);

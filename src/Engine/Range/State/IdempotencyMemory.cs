@@ -28,7 +28,7 @@ internal sealed class IdempotencyMemory
     /// </summary>
     private const int ShareOfFree = 8;
 
-    private readonly ResultLane?[] _lanes = new ResultLane?[ResultLane.Lanes];
+    private readonly ExpiryBucket?[] _buckets = new ExpiryBucket?[ExpiryBucket.Buckets];
     private readonly Dictionary<UInt128, Place> _index = [];
 
     // The guaranteed bytes of each scope. Its brief keys are a share of their own, so that a client that fills the room
@@ -52,26 +52,27 @@ internal sealed class IdempotencyMemory
         get
         {
             var figures = new IdempotencyFigures(Bytes, Timestamp.Zero);
-            foreach (var lane in _lanes)
+            foreach (var bucket in _buckets)
             {
-                if (lane is { Count: > 0 })
-                    figures = figures.Plus(new(0, lane.Oldest.Version));
+                if (bucket is { Count: > 0 })
+                    figures = figures.Plus(new(0, bucket.Oldest.Version));
             }
 
             return figures;
         }
     }
 
-    private long SpareBriefBytes => _lanes[ResultLane.SpareBrief] is { } lane ? lane.Bytes + lane.AnswerBytes : 0;
+    private long SpareBriefBytes =>
+        _buckets[ExpiryBucket.SpareBrief] is { } bucket ? bucket.Bytes + bucket.AnswerBytes : 0;
 
     /// <summary>The spare records and large answers that share a quarter of the room.</summary>
     private long DroppableBytes
     {
         get
         {
-            var bytes = _lanes[ResultLane.Spare]?.Bytes ?? 0;
-            foreach (var lane in _lanes.AsSpan(0, ResultLane.SpareBrief))
-                bytes += lane?.AnswerBytes ?? 0;
+            var bytes = _buckets[ExpiryBucket.Spare]?.Bytes ?? 0;
+            foreach (var bucket in _buckets.AsSpan(0, ExpiryBucket.SpareBrief))
+                bytes += bucket?.AnswerBytes ?? 0;
             return bytes;
         }
     }
@@ -80,9 +81,9 @@ internal sealed class IdempotencyMemory
     {
         if (_index.Count == 0 || !_index.TryGetValue(StoredResult.HashOf(key), out var place))
             return null;
-        var lane = _lanes[place.Lane]!;
-        var result = lane[place.Position];
-        var large = result.HasLargeAnswer ? lane.FindAnswer(place.Position) : null;
+        var bucket = _buckets[place.Bucket]!;
+        var result = bucket[place.Position];
+        var large = result.HasLargeAnswer ? bucket.FindAnswer(place.Position) : null;
         var record = new IdempotencyRecord(result.Version, result.Existed, large is null ? result.Answer : large)
         {
             IsAnswerDropped = result.HasLargeAnswer && large is null,
@@ -92,12 +93,12 @@ internal sealed class IdempotencyMemory
         var guarantee = result.Until.ToTime() - result.Version.ToTime();
         return new(result.RequestHash, record)
         {
-            Terms = lane.IsSpare ? null : new StampTerms(guarantee, lane.IsBrief, result.Scope, RoomBytes),
+            Terms = bucket.IsSpare ? null : new IdempotencyTerms(guarantee, bucket.IsBrief, result.Scope, RoomBytes),
         };
     }
 
     /// <summary>Returns the refusal of a new key; null if there is room for it.</summary>
-    public Failure? CheckCapacity(StampTerms terms)
+    public Failure? CheckCapacity(IdempotencyTerms terms)
     {
         var used = _shares.GetValueOrDefault((terms.Scope, terms.IsBrief));
         if (used < ShareOfFree * (terms.RoomBytes - _guaranteedBytes) || IdempotencyFaults.ForgetOldest)
@@ -115,7 +116,7 @@ internal sealed class IdempotencyMemory
     /// <param name="terms">How it is remembered.</param>
     /// <param name="effect">What it did.</param>
     /// <param name="now">The timestamp of the record that stores it. The guarantee begins here.</param>
-    public void Add(IdempotencyStamp stamp, StampTerms terms, Effect effect, Timestamp now)
+    public void Add(IdempotencyStamp stamp, IdempotencyTerms terms, Effect effect, Timestamp now)
     {
         var isLarge = stamp.Answer.Length > MaxSmallAnswerBytes && !effect.NeedsAnswer;
         var result = new StoredResult(effect.RoutingKey.Span, isLarge ? [] : stamp.Answer.Span)
@@ -129,10 +130,10 @@ internal sealed class IdempotencyMemory
             HasLargeAnswer = isLarge,
         };
         RoomBytes = terms.RoomBytes;
-        var lane = effect.IsSpare ? ResultLane.SpareFor(terms.IsBrief) : ResultLane.NumberOf(terms);
-        Restore(new(lane, result, isLarge ? stamp.Answer.ToArray() : null));
-        while (IdempotencyFaults.ForgetOldest && _guaranteedBytes > RoomBytes && _lanes[lane]?.Count > 0)
-            Take(_lanes[lane]!);
+        var bucket = effect.IsSpare ? ExpiryBucket.SpareFor(terms.IsBrief) : ExpiryBucket.NumberOf(terms);
+        Restore(new(bucket, result, isLarge ? stamp.Answer.ToArray() : null));
+        while (IdempotencyFaults.ForgetOldest && _guaranteedBytes > RoomBytes && _buckets[bucket]?.Count > 0)
+            Take(_buckets[bucket]!);
         MakeRoom(now);
     }
 
@@ -140,25 +141,25 @@ internal sealed class IdempotencyMemory
     public void Restore(in KeptResult kept)
     {
         ref var place = ref CollectionsMarshal.GetValueRefOrAddDefault(_index, kept.Result.Key, out var isKnown);
-        if (isKnown && _lanes[place.Lane]![place.Position].Version >= kept.Result.Version)
+        if (isKnown && _buckets[place.Bucket]![place.Position].Version >= kept.Result.Version)
             return;
-        var lane = _lanes[kept.Lane] ??= new(kept.Lane);
-        place = Place.Of(kept.Lane, lane.Add(kept.Result, kept.LargeAnswer));
-        Charge(lane, kept.Result.Scope, kept.Result.Bytes);
+        var bucket = _buckets[kept.Bucket] ??= new(kept.Bucket);
+        place = Place.Of(kept.Bucket, bucket.Add(kept.Result, kept.LargeAnswer));
+        Charge(bucket, kept.Result.Scope, kept.Result.Bytes);
     }
 
     /// <summary>Whether <see cref="Expire"/> would change anything.</summary>
-    public bool IsDue(Timestamp now) => Array.Exists(_lanes, lane => lane is not null && IsDue(lane, now));
+    public bool IsDue(Timestamp now) => Array.Exists(_buckets, bucket => bucket is not null && IsDue(bucket, now));
 
     /// <summary>Ends the guarantees, and removes the records, whose time is over at a timestamp.</summary>
     public void Expire(Timestamp now)
     {
         var isChanged = false;
 
-        // The spare lanes come last, because the others add to them.
-        for (var number = ResultLane.SpareBrief - 1; number >= 0; number--)
-            isChanged |= ExpireLane(_lanes[number], now);
-        isChanged |= ExpireLane(_lanes[ResultLane.SpareBrief], now);
+        // The spare buckets come last, because the others add to them.
+        for (var number = ExpiryBucket.SpareBrief - 1; number >= 0; number--)
+            isChanged |= ExpireBucket(_buckets[number], now);
+        isChanged |= ExpireBucket(_buckets[ExpiryBucket.SpareBrief], now);
         if (!isChanged)
             return;
         MakeRoom(now);
@@ -166,15 +167,15 @@ internal sealed class IdempotencyMemory
     }
 
     /// <summary>Whether <see cref="DropSpare"/> would change anything.</summary>
-    public bool HasSpare(Timestamp now) => Array.Exists(_lanes, lane => IsDroppable(lane, now));
+    public bool HasSpare(Timestamp now) => Array.Exists(_buckets, bucket => IsDroppable(bucket, now));
 
     /// <summary>Removes the records whose guarantee is over, for a node that is short of memory.</summary>
     public void DropSpare(Timestamp now)
     {
-        foreach (var lane in _lanes)
+        foreach (var bucket in _buckets)
         {
-            while (IsDroppable(lane, now))
-                Take(lane!);
+            while (IsDroppable(bucket, now))
+                Take(bucket!);
         }
 
         TrimIndex();
@@ -186,16 +187,16 @@ internal sealed class IdempotencyMemory
     /// </summary>
     public void RemoveFrom(ReadOnlySpan<byte> start)
     {
-        var lanes = _lanes.OfType<ResultLane>().ToList();
-        Array.Clear(_lanes);
+        var buckets = _buckets.OfType<ExpiryBucket>().ToList();
+        Array.Clear(_buckets);
         _index.Clear();
         _shares.Clear();
         _guaranteedBytes = 0;
-        foreach (var lane in lanes)
+        foreach (var bucket in buckets)
         {
-            while (lane.Count > 0)
+            while (bucket.Count > 0)
             {
-                var kept = lane.Take();
+                var kept = bucket.Take();
                 if (kept.Result.RoutingKey.Span.SequenceCompareTo(start) < 0)
                     Restore(kept);
             }
@@ -206,26 +207,29 @@ internal sealed class IdempotencyMemory
 
     public IdempotencyCapture Capture()
     {
-        var lanes = _lanes.OfType<ResultLane>().Select(lane => lane.Capture()).ToList();
-        return new(RoomBytes, lanes.SelectMany(lane => lane));
+        var buckets = _buckets.OfType<ExpiryBucket>().Select(bucket => bucket.Capture()).ToList();
+        return new(RoomBytes, buckets.SelectMany(bucket => bucket));
     }
 
-    private static bool IsDue(ResultLane lane, Timestamp now) =>
-        lane.Count > 0
-        && now > (lane.IsSpare ? lane.Oldest.Version.Add(TransactionLimits.IdempotencyRetention) : lane.Oldest.Until);
+    private static bool IsDue(ExpiryBucket bucket, Timestamp now) =>
+        bucket.Count > 0
+        && now
+            > (
+                bucket.IsSpare ? bucket.Oldest.Version.Add(TransactionLimits.IdempotencyRetention) : bucket.Oldest.Until
+            );
 
-    private static bool IsDroppable(ResultLane? lane, Timestamp now) =>
-        lane is { IsSpare: true, Count: > 0 } && lane.Oldest.Until < now;
+    private static bool IsDroppable(ExpiryBucket? bucket, Timestamp now) =>
+        bucket is { IsSpare: true, Count: > 0 } && bucket.Oldest.Until < now;
 
-    /// <summary>Returns whether it changed the lane.</summary>
-    private bool ExpireLane(ResultLane? lane, Timestamp now)
+    /// <summary>Returns whether it changed the bucket.</summary>
+    private bool ExpireBucket(ExpiryBucket? bucket, Timestamp now)
     {
         var isChanged = false;
-        while (lane is not null && IsDue(lane, now))
+        while (bucket is not null && IsDue(bucket, now))
         {
             isChanged = true;
-            if (Take(lane) is { } ended && !lane.IsSpare)
-                Restore(ended with { Lane = ResultLane.SpareFor(lane.IsBrief) });
+            if (Take(bucket) is { } ended && !bucket.IsSpare)
+                Restore(ended with { Bucket = ExpiryBucket.SpareFor(bucket.IsBrief) });
         }
 
         return isChanged;
@@ -234,10 +238,10 @@ internal sealed class IdempotencyMemory
     private void MakeRoom(Timestamp now)
     {
         while (SpareBriefBytes > RoomBytes / 16)
-            Forget(_lanes[ResultLane.SpareBrief]!, now);
+            Forget(_buckets[ExpiryBucket.SpareBrief]!, now);
         while (DroppableBytes > RoomBytes / 4)
         {
-            var spare = _lanes[ResultLane.Spare];
+            var spare = _buckets[ExpiryBucket.Spare];
             if (spare?.AnswerBytes > 0)
             {
                 spare.TakeAnswer();
@@ -248,16 +252,16 @@ internal sealed class IdempotencyMemory
             }
             else
             {
-                _lanes
-                    .Where(lane => lane is { IsSpare: false, AnswerBytes: > 0 })
-                    .MinBy(lane => lane!.OldestAnswered.Version)!
+                _buckets
+                    .Where(bucket => bucket is { IsSpare: false, AnswerBytes: > 0 })
+                    .MinBy(bucket => bucket!.OldestAnswered.Version)!
                     .TakeAnswer();
                 RangeInstruments.DroppedAnswers.Add(1);
             }
         }
     }
 
-    private void Forget(ResultLane spare, Timestamp now)
+    private void Forget(ExpiryBucket spare, Timestamp now)
     {
         if (Take(spare) is { } forgotten && forgotten.Result.Until > now)
             RangeInstruments.ForgottenKeys.Add(1);
@@ -269,12 +273,12 @@ internal sealed class IdempotencyMemory
             _index.TrimExcess(2 * _index.Count);
     }
 
-    /// <summary>Removes the oldest record of a lane. Returns null if a newer one had replaced it.</summary>
-    private KeptResult? Take(ResultLane lane)
+    /// <summary>Removes the oldest record of a bucket. Returns null if a newer one had replaced it.</summary>
+    private KeptResult? Take(ExpiryBucket bucket)
     {
-        var place = Place.Of(lane.Number, lane.First);
-        var kept = lane.Take();
-        Charge(lane, kept.Result.Scope, -kept.Result.Bytes);
+        var place = Place.Of(bucket.Number, bucket.First);
+        var kept = bucket.Take();
+        Charge(bucket, kept.Result.Scope, -kept.Result.Bytes);
         if (!_index.Remove(kept.Result.Key, out var indexed))
             return null;
         if (indexed == place)
@@ -283,13 +287,13 @@ internal sealed class IdempotencyMemory
         return null;
     }
 
-    private void Charge(ResultLane lane, uint scope, long bytes)
+    private void Charge(ExpiryBucket bucket, uint scope, long bytes)
     {
-        if (lane.IsSpare)
+        if (bucket.IsSpare)
             return;
         _guaranteedBytes += bytes;
-        if ((CollectionsMarshal.GetValueRefOrAddDefault(_shares, (scope, lane.IsBrief), out _) += bytes) == 0)
-            _shares.Remove((scope, lane.IsBrief));
+        if ((CollectionsMarshal.GetValueRefOrAddDefault(_shares, (scope, bucket.IsBrief), out _) += bytes) == 0)
+            _shares.Remove((scope, bucket.IsBrief));
     }
 
     /// <summary>What a request did.</summary>
@@ -305,13 +309,13 @@ internal sealed class IdempotencyMemory
         public bool IsSpare { get; init; }
     }
 
-    /// <summary>A lane and a position in it, in eight bytes.</summary>
+    /// <summary>A bucket and a position in it, in eight bytes.</summary>
     private readonly record struct Place(long Value)
     {
-        public byte Lane => unchecked((byte)Value);
+        public byte Bucket => unchecked((byte)Value);
 
         public long Position => Value >> 8;
 
-        public static Place Of(byte lane, long position) => new((position << 8) | lane);
+        public static Place Of(byte bucket, long position) => new((position << 8) | bucket);
     }
 }

@@ -5,15 +5,15 @@ namespace GrainDb.Engine.State;
 /// <summary>
 /// An idempotency record as a checkpoint has it:
 /// <code>
-/// u8 lane | u8 flags: 1 existed, 2 the answer is large, 4 it was dropped
+/// u8 bucket | u8 flags: 1 existed, 2 the answer is large, 4 it was dropped
 /// u128 hash of the key | u128 hash of the request | u64 commit timestamp | u64 end of the guarantee | u32 scope
 /// varint length, routing key | varint length, answer
 /// </code>
 /// </summary>
-/// <param name="Lane">The number of its <see cref="ResultLane"/>.</param>
+/// <param name="Bucket">The number of its <see cref="ExpiryBucket"/>.</param>
 /// <param name="Result">The record.</param>
 /// <param name="LargeAnswer">Its large answer; null if it has none, or that was dropped.</param>
-internal readonly record struct KeptResult(byte Lane, StoredResult Result, byte[]? LargeAnswer)
+internal readonly record struct KeptResult(byte Bucket, StoredResult Result, byte[]? LargeAnswer)
 {
     private const byte Existed = 1;
     private const byte Large = 2;
@@ -25,7 +25,7 @@ internal readonly record struct KeptResult(byte Lane, StoredResult Result, byte[
             !Result.HasLargeAnswer ? 0
             : LargeAnswer is null ? Large | Dropped
             : Large;
-        output.Byte(Lane);
+        output.Byte(Bucket);
         output.Byte((byte)((Result.Existed ? Existed : 0) | answer));
         output.UInt128(Result.Key);
         output.UInt128(Result.RequestHash);
@@ -39,12 +39,12 @@ internal readonly record struct KeptResult(byte Lane, StoredResult Result, byte[
     /// <exception cref="InvalidDataException">The entry is malformed.</exception>
     public static KeptResult Read(PayloadReader input)
     {
-        var (lane, flags) = (input.Byte(), input.Flags(Existed | Large | Dropped));
+        var (bucket, flags) = (input.Byte(), input.Flags(Existed | Large | Dropped));
         var (key, request) = (input.UInt128(), input.UInt128());
         var (version, until, scope) = (input.Timestamp(), input.Timestamp(), input.UInt32());
         var (routingKey, answer) = (input.Sized(), input.Sized());
-        if (lane >= ResultLane.Lanes || routingKey.Length > ushort.MaxValue)
-            throw input.Bad($"an idempotency record has lane {lane} and a key of {routingKey.Length} bytes");
+        if (bucket >= ExpiryBucket.Buckets || routingKey.Length > ushort.MaxValue)
+            throw input.Bad($"an idempotency record has bucket {bucket} and a key of {routingKey.Length} bytes");
         var isLarge = (flags & Large) != 0;
         var result = new StoredResult(routingKey.Span, isLarge ? [] : answer.Span)
         {
@@ -56,13 +56,13 @@ internal readonly record struct KeptResult(byte Lane, StoredResult Result, byte[
             Existed = (flags & Existed) != 0,
             HasLargeAnswer = isLarge,
         };
-        return new(lane, result, isLarge && (flags & Dropped) == 0 ? answer.ToArray() : null);
+        return new(bucket, result, isLarge && (flags & Dropped) == 0 ? answer.ToArray() : null);
     }
 }
 
 /// <summary>The content of an <see cref="IdempotencyMemory"/> at one moment. Thread-safe.</summary>
 /// <param name="RoomBytes">The room that the last record named; zero if there was none.</param>
-/// <param name="Results">The records, lane by lane and oldest first.</param>
+/// <param name="Results">The records, bucket by bucket and oldest first.</param>
 internal sealed record IdempotencyCapture(long RoomBytes, IEnumerable<KeptResult> Results)
 {
     public static IdempotencyCapture Empty { get; } = new(0, []);

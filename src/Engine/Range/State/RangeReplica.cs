@@ -35,7 +35,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
 
     private readonly HardStateFile _hardState;
 
-    // Held while the state is loaded or replaced. Taken after an acceptor's turn and before the gate.
+    // Held while the state is loaded or replaced. Taken after an acceptor's lock and before the gate.
     private readonly Lock _loading = new();
     private volatile CheckpointReader? _unloaded; // the checkpoint from which the chains will be loaded
     private volatile RangeState _state;

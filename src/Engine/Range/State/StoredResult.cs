@@ -71,5 +71,5 @@ internal readonly struct StoredResult
 internal readonly record struct FoundResult(UInt128 RequestHash, IdempotencyRecord Record)
 {
     /// <summary>Its terms, with the guarantee counted from the commit; null if it has no guarantee now.</summary>
-    public StampTerms? Terms { get; init; }
+    public IdempotencyTerms? Terms { get; init; }
 }

@@ -305,7 +305,12 @@ internal sealed class TransactionState(RangeCapacity capacity)
     private static ReadOnlyMemory<byte> Lower(ReadOnlyMemory<byte> lowest, ReadOnlyMemory<byte> key) =>
         lowest.IsEmpty || key.Span.SequenceCompareTo(lowest.Span) < 0 ? key : lowest;
 
-    private void Remember(IdempotencyStamp stamp, StampTerms? terms, IdempotencyMemory.Effect effect, Timestamp now)
+    private void Remember(
+        IdempotencyStamp stamp,
+        IdempotencyTerms? terms,
+        IdempotencyMemory.Effect effect,
+        Timestamp now
+    )
     {
         if (terms is { } logged)
         {

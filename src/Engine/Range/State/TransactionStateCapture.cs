@@ -18,7 +18,7 @@ namespace GrainDb.Engine.State;
 /// section 3, commits decided here, oldest first:
 ///            16 transaction | u64 commit timestamp, 0: aborted | u64 remembered until
 /// section 4, results by idempotency key that have no terms, oldest first:
-///            u64 commit timestamp | u8 1 existed | u64 stored at | stamp (<see cref="StampCodec"/>)
+///            u64 commit timestamp | u8 1 existed | u64 stored at | stamp (<see cref="IdempotencyCodec"/>)
 /// section 5, commits decided here that are not settled, oldest first:
 ///            16 transaction | u64 commit timestamp | u16 others, each: i64 range
 /// section 6, decisions forgotten for lack of room: u64 latest start of their transactions
@@ -137,7 +137,7 @@ internal sealed class TransactionStateCapture(
                     break;
                 case EarlierResultsSection:
                     var (commit, existed, stored) = (input.Timestamp(), input.Flags(1) == 1, input.Timestamp());
-                    var stamp = StampCodec.Read(input);
+                    var stamp = IdempotencyCodec.Read(input);
                     into.EarlierResults.Add(
                         new(stamp with { Answer = stamp.Answer.ToArray() }, commit, existed, stored)
                     );
@@ -257,6 +257,6 @@ internal sealed class TransactionStateCapture(
         output.Timestamp(entry.Version);
         output.Byte((byte)(entry.Existed ? 1 : 0));
         output.Timestamp(entry.StoredAt);
-        StampCodec.Write(entry.Stamp, output);
+        IdempotencyCodec.Write(entry.Stamp, output);
     }
 }

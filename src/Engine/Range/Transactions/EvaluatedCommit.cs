@@ -153,7 +153,7 @@ internal static class EvaluatedCommit
         if (outcome.Failure is { } failure)
             return TransactResult.Failed(failure);
         if (outcome.Repeated is { } repeated)
-            return await StampLookup.AnswerOfAsync(context, request, repeated, id, budget);
+            return await IdempotencyLookup.AnswerOfAsync(context, request, repeated, id, budget);
         if (
             (outcome.Found ?? await RecallAsync(context, commit.Anchor, outcome.CommitTimestamp, budget))
             is not { } found

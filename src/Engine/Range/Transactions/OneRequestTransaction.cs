@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Transactions;
 /// checks and increments and, with serializable isolation, all reads. After a conflict the transaction is evaluated
 /// again, until its time is up. The same happens while another transaction carries out the same request; that one's
 /// answer is then used for both. A repetition gets its original answer instead of any refusal
-/// (<see cref="StampLookup"/>).
+/// (<see cref="IdempotencyLookup"/>).
 /// </summary>
 public sealed class OneRequestTransaction
 {
@@ -120,7 +120,7 @@ public sealed class OneRequestTransaction
                 continue;
             hasLost |= evaluating is null;
             hasLostSnapshot |= result.Failure is { Conflict: ConflictReason.Snapshot };
-            result = await StampLookup.PreferOriginalAsync(_context, _request, result, budget, cancellationToken);
+            result = await IdempotencyLookup.PreferOriginalAsync(_context, _request, result, budget, cancellationToken);
             if (
                 result.Failure
                 is not {
@@ -247,7 +247,7 @@ public sealed class OneRequestTransaction
         if (result.Failure is { } failure)
             return TransactResult.Failed(failure);
         if (transaction.Repeated is { } repeated)
-            return await StampLookup.AnswerOfAsync(_context, _request, repeated, transaction.Id, budget);
+            return await IdempotencyLookup.AnswerOfAsync(_context, _request, repeated, transaction.Id, budget);
         return results with
         {
             Committed = true,

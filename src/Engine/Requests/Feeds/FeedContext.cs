@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Feeds;
 internal sealed record FeedContext(RangeRouter Router, INodes Nodes, HybridLogicalClock Clock, TimeProvider Time)
 {
     /// <summary>
-    /// Cancels calls in another turn, so the caller may hold a lock. The calls may have ended by then.
+    /// Cancels calls in another task, so the caller may hold a lock. The calls may have ended by then.
     /// </summary>
     public Task CancelAsync(CancellationTokenSource calls) =>
         Nodes.Scheduler.RunAsync(() =>

@@ -268,14 +268,17 @@ internal sealed class KeyValueStore(
         return router.RunAsync(
             KindOf(consistency),
             snapshot =>
-                snapshot.FindActive(keyspace) is not { } map ? new(ScanResult.Failed(KeyRoute.NoKeyspace(keyspace)))
-                : (KeyRoute.CheckFamily(map) ?? failovers.CheckSnapshot(snapshot, map, query.AsOf)) is { } failure
-                    ? new(ScanResult.Failed(failure))
-                : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo
-                    ? ScanRestoredAsync(map, query, page => ReadAsync(map, page))
-                : query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf)
-                    ? new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)))
-                : ReadAsync(map, query),
+            {
+                if (snapshot.FindActive(keyspace) is not { } map)
+                    return new(ScanResult.Failed(KeyRoute.NoKeyspace(keyspace)));
+                if ((KeyRoute.CheckFamily(map) ?? failovers.CheckSnapshot(snapshot, map, query.AsOf)) is { } failure)
+                    return new(ScanResult.Failed(failure));
+                if (!query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo)
+                    return ScanRestoredAsync(map, query, page => ReadAsync(map, page));
+                if (query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf))
+                    return new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)));
+                return ReadAsync(map, query);
+            },
             timeout,
             cancellationToken,
             snapshot => snapshot.FindActive(keyspace)?.Ranges ?? []

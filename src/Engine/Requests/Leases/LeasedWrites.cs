@@ -17,7 +17,7 @@ namespace GrainDb.Engine.Leases;
 /// <param name="time">Measures waits.</param>
 public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keyspaceOf, int maxKeys, TimeProvider time)
 {
-    private readonly LeaseTurns _turns = new(time);
+    private readonly LeasePutQueue _puts = new(time);
 
     /// <summary>Returns why a write cannot have the lease that it names; null if it can, or names none.</summary>
     public static Failure? Check(TransactWrite write) =>
@@ -50,7 +50,7 @@ public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keysp
             .Select(puts => new Joining(LeaseRows.Of(keyspaceOf(puts.Key), puts.Key), [.. puts]))
             .ToList();
         return await AttemptAsync(request, leases, budget, cancellationToken)
-            ?? await _turns.RunAsync(leases[0].Lease, RepeatAsync, budget, cancellationToken);
+            ?? await _puts.RunAsync(leases[0].Lease, RepeatAsync, budget, cancellationToken);
 
         // No pause is needed: an attempt is lost only because the list has changed, so somebody has made progress.
         async Task<TransactResult> RepeatAsync()

@@ -38,7 +38,7 @@ internal sealed class TransactDispatcher(
         foreach (var keyspace in TransactRoute.Keyspaces(request))
         {
             if ((await context.FindKeyspaceAsync(keyspace, budget.Left, cancellationToken)).Failure is { } missing)
-                return await StampLookup.PreferOriginalAsync(
+                return await IdempotencyLookup.PreferOriginalAsync(
                     context,
                     request,
                     TransactResult.Failed(missing),

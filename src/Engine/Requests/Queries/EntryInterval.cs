@@ -61,16 +61,16 @@ internal readonly record struct EntryInterval(byte[] Start, byte[] End)
 /// <param name="Positions">Those that are left to read.</param>
 /// <param name="StoredHead">All its entries begin so.</param>
 /// <param name="Head">All its positions begin so.</param>
-internal sealed record EntryLane(EntryInterval Positions, byte[] StoredHead, byte[] Head)
+internal sealed record EntrySource(EntryInterval Positions, byte[] StoredHead, byte[] Head)
 {
     public EntryInterval Entries => new(Move(Positions.Start, Head, StoredHead), Move(Positions.End, Head, StoredHead));
 
-    public static EntryLane Of(EntryInterval entries, byte[] storedHead, byte[] head) =>
+    public static EntrySource Of(EntryInterval entries, byte[] storedHead, byte[] head) =>
         new(new(Move(entries.Start, storedHead, head), Move(entries.End, storedHead, head)), storedHead, head);
 
     public byte[] PositionOf(ReadOnlySpan<byte> entry) => Move(entry, StoredHead, Head);
 
-    /// <summary>Only the end of a lane can lack its head.</summary>
+    /// <summary>Only the end of a source can lack its head.</summary>
     private static byte[] Move(ReadOnlySpan<byte> bytes, byte[] from, byte[] to) =>
         bytes.StartsWith(from) ? [.. to, .. bytes[from.Length..]] : EntryInterval.Of(to).End;
 }

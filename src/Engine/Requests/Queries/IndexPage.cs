@@ -48,8 +48,8 @@ internal sealed class IndexPage(
     public async Task<QueryResult> ReadAsync(byte[]? from)
     {
         byte[]? resume = null;
-        foreach (var lanes in _isReverse ? plan.Lanes.Reverse() : plan.Lanes)
-            resume ??= await ReadLanesAsync(from is null ? lanes : RestOf(lanes, from));
+        foreach (var sources in _isReverse ? plan.Sources.Reverse() : plan.Sources)
+            resume ??= await ReadSourcesAsync(from is null ? sources : RestOf(sources, from));
 
         // The reads may have refreshed the view, and reached the ranges of another history.
         if (plan.Index.FindEntries(context.Catalog.Current!) is null)
@@ -72,36 +72,36 @@ internal sealed class IndexPage(
         );
     }
 
-    private List<EntryLane> RestOf(IEnumerable<EntryLane> lanes, byte[] resume) =>
+    private List<EntrySource> RestOf(IEnumerable<EntrySource> sources, byte[] resume) =>
         [
-            .. lanes
-                .Select(lane => lane with { Positions = lane.Positions.From(resume, _isReverse) })
-                .Where(lane => !lane.Positions.IsEmpty),
+            .. sources
+                .Select(source => source with { Positions = source.Positions.From(resume, _isReverse) })
+                .Where(source => !source.Positions.IsEmpty),
         ];
 
     private byte[]? FirstOf(IEnumerable<byte[]> positions) =>
         _isReverse ? positions.Max(ByteOrder.Instance) : positions.Min(ByteOrder.Instance);
 
-    /// <returns>The resume key if the page ends in these lanes, else null.</returns>
-    private async ValueTask<byte[]?> ReadLanesAsync(List<EntryLane> lanes)
+    /// <returns>The resume key if the page ends in these sources, else null.</returns>
+    private async ValueTask<byte[]?> ReadSourcesAsync(List<EntrySource> sources)
     {
-        while (lanes is not [])
+        while (sources is not [])
         {
             if (IsFull || _examined >= MaxEntries || (_scans++ > 0 && IsLate))
-                return FirstOf(lanes.Select(lane => _isReverse ? lane.Positions.End : lane.Positions.Start));
+                return FirstOf(sources.Select(source => _isReverse ? source.Positions.End : source.Positions.Start));
 
             // The more entries have missed, the more are read at once.
             var wanted = KeepsRows ? _request.Limit - _matched + (_examined - _matched) : MaxEntriesAtOnce;
             var limit = Math.Min(Math.Min(wanted, MaxEntriesAtOnce), MaxEntries - _examined);
-            var batch = lanes is [var only] ? await ScanAsync(only, limit) : await MergeAsync(lanes, limit);
+            var batch = sources is [var only] ? await ScanAsync(only, limit) : await MergeAsync(sources, limit);
             if ((await ExamineAsync(batch.Entries) ?? batch.Resume) is not { } resume)
                 break;
-            lanes = RestOf(lanes, resume);
+            sources = RestOf(sources, resume);
 
             // Short intervals are read together. Behind a long one, the others would be scanned again and again.
-            for (; !plan.IsOrdered && lanes.Count > 1; lanes = lanes[1..])
+            for (; !plan.IsOrdered && sources.Count > 1; sources = sources[1..])
             {
-                if (await ReadLanesAsync(lanes[..1]) is { } end)
+                if (await ReadSourcesAsync(sources[..1]) is { } end)
                     return end;
             }
         }
@@ -109,9 +109,9 @@ internal sealed class IndexPage(
         return null;
     }
 
-    private async Task<Batch> ScanAsync(EntryLane lane, int limit)
+    private async Task<Batch> ScanAsync(EntrySource source, int limit)
     {
-        var (start, end) = lane.Entries;
+        var (start, end) = source.Entries;
         var scan = new ScanQuery(start, end, pair.EntriesAt, limit, _isReverse, KeysOnly: true, ResumeKey: null);
         var page = await context.Keys.ScanAsync(
             plan.Index.Entries,
@@ -123,17 +123,20 @@ internal sealed class IndexPage(
         return new(
             [
                 .. page.OrThrow()
-                    .Items.Select(item => new Entry(lane.PositionOf(item.Key.Span), plan.Index.Layout.KeyOf(item.Key))),
+                    .Items.Select(item => new Entry(
+                        source.PositionOf(item.Key.Span),
+                        plan.Index.Layout.KeyOf(item.Key)
+                    )),
             ],
-            page.ResumeKey is { } resume ? lane.PositionOf(resume) : null
+            page.ResumeKey is { } resume ? source.PositionOf(resume) : null
         );
     }
 
-    /// <summary>The positions are complete only as far as every lane was read.</summary>
-    private async Task<Batch> MergeAsync(List<EntryLane> lanes, int limit)
+    /// <summary>The positions are complete only as far as every source was read.</summary>
+    private async Task<Batch> MergeAsync(List<EntrySource> sources, int limit)
     {
-        var share = Math.Min(limit, MaxEntriesAtOnce / lanes.Count);
-        var batches = await Task.WhenAll(lanes.Select(lane => ScanAsync(lane, share)));
+        var share = Math.Min(limit, MaxEntriesAtOnce / sources.Count);
+        var batches = await Task.WhenAll(sources.Select(source => ScanAsync(source, share)));
         var resume = FirstOf(batches.Select(batch => batch.Resume).OfType<byte[]>());
         var entries = batches
             .SelectMany(batch => batch.Entries)

@@ -12,8 +12,8 @@ internal sealed class IndexPlan
     /// <summary>A field whose values would give more intervals does not narrow the search.</summary>
     private const int MaxIntervals = 4_096;
 
-    /// <summary>Each round of a page scans all lanes that it merges.</summary>
-    private const int MaxMergedLanes = 64;
+    /// <summary>Each round of a page scans all sources that it merges.</summary>
+    private const int MaxMergedSources = 64;
 
     private readonly EntryFields _stored;
 
@@ -81,15 +81,15 @@ internal sealed class IndexPlan
             && each.Path.Text.Replace("$values[", "", StringComparison.Ordinal).Contains('[', StringComparison.Ordinal)
         );
 
-    /// <summary>The lanes by ascending positions. Those whose positions overlap come together.</summary>
-    public IEnumerable<List<EntryLane>> Lanes =>
+    /// <summary>The sources by ascending positions. Those whose positions overlap come together.</summary>
+    public IEnumerable<List<EntrySource>> Sources =>
         Stages
         ?? Intervals
-            .Select(each => new EntryLane(each, StoredHead: [], Head: []))
-            .Chunk(MaxMergedLanes)
+            .Select(each => new EntrySource(each, StoredHead: [], Head: []))
+            .Chunk(MaxMergedSources)
             .Select(some => some.ToList());
 
-    private List<List<EntryLane>>? Stages { get; }
+    private List<List<EntrySource>>? Stages { get; }
 
     /// <summary>The plans of the indexes that fit, the most promising first.</summary>
     public static List<IndexPlan> AllFor(ParsedQuery query, IEnumerable<CatalogIndex> indexes) =>
@@ -138,7 +138,7 @@ internal sealed class IndexPlan
     }
 
     /// <summary>
-    /// Only the first field of an order can have another default than the index: a lane replaces a head.
+    /// Only the first field of an order can have another default than the index: a source replaces a head.
     /// </summary>
     private bool HasOrder(Ordering[] order, int equal)
     {
@@ -159,8 +159,8 @@ internal sealed class IndexPlan
         return fits;
     }
 
-    /// <summary>Null if too many lanes overlap.</summary>
-    private List<List<EntryLane>>? Merge(Ordering[] order, List<byte[]> heads)
+    /// <summary>Null if too many sources overlap.</summary>
+    private List<List<EntrySource>>? Merge(Ordering[] order, List<byte[]> heads)
     {
         var leading = _stored.Fields.Length - order.Length;
         var (stored, asked) = (_stored.Fields[leading], order[0].Field);
@@ -170,26 +170,26 @@ internal sealed class IndexPlan
             .DistinctBy(byte[] (move) => [.. move.From, .. move.To], ByteOrder.Instance)
             .ToList();
         _head = heads is [var lowest, ..] ? lowest[..IndexLayout.LengthOf(lowest, leading)] : [];
-        var lanes = new List<EntryLane>();
+        var sources = new List<EntrySource>();
         foreach (var interval in Intervals)
         {
             var head = interval.Start[..IndexLayout.LengthOf(interval.Start, leading)];
-            lanes.Add(EntryLane.Of(interval, head, _head));
+            sources.Add(EntrySource.Of(interval, head, _head));
             foreach (var (from, to) in moves)
             {
                 if (interval.Within(EntryInterval.Of([.. head, .. from])) is { IsEmpty: false } missing)
-                    lanes.Add(EntryLane.Of(missing, [.. head, .. from], [.. _head, .. to]));
+                    sources.Add(EntrySource.Of(missing, [.. head, .. from], [.. _head, .. to]));
             }
         }
 
-        var stages = new List<List<EntryLane>>();
-        foreach (var lane in lanes.OrderBy(lane => lane.Positions.Start, ByteOrder.Instance))
+        var stages = new List<List<EntrySource>>();
+        foreach (var source in sources.OrderBy(source => source.Positions.Start, ByteOrder.Instance))
         {
-            if (stages is [] || stages[^1].TrueForAll(each => each.Positions.Within(lane.Positions).IsEmpty))
+            if (stages is [] || stages[^1].TrueForAll(each => each.Positions.Within(source.Positions).IsEmpty))
                 stages.Add([]);
-            if (stages[^1].Count == MaxMergedLanes)
+            if (stages[^1].Count == MaxMergedSources)
                 return null;
-            stages[^1].Add(lane);
+            stages[^1].Add(source);
         }
 
         _order = new(Array.ConvertAll(order, each => each.Field));

@@ -15,8 +15,8 @@ namespace GrainDb.Engine.Records;
 /// u64 deadline        only with flag 1: of the transaction
 /// u16 participants, each: i64 range   only with flag 8, which requires flag 1: the other participants,
 ///                                     which have prepared and wait for this decision
-/// ... stamp           only with flag 2: <see cref="StampCodec"/>
-/// ... terms           only with flag 16: <see cref="StampTerms"/>
+/// ... stamp           only with flag 2: <see cref="IdempotencyCodec"/>
+/// ... terms           only with flag 16: <see cref="IdempotencyTerms"/>
 /// ... writes          as in <see cref="RangeWriteCodec"/>
 /// </code>
 /// </summary>
@@ -43,7 +43,7 @@ internal static class CommitCodec
     )
     {
         /// <summary>How the stamp is remembered; null without one, or if some replica could not read that.</summary>
-        public StampTerms? Terms { get; init; }
+        public IdempotencyTerms? Terms { get; init; }
     }
 
     public static void Encode(
@@ -77,7 +77,7 @@ internal static class CommitCodec
         }
 
         if (head.Stamp is not null)
-            StampCodec.Write(head.Stamp, output);
+            IdempotencyCodec.Write(head.Stamp, output);
         head.Terms?.Write(output);
         RangeWriteCodec.Encode(writes, commit, buffer);
     }
@@ -95,10 +95,10 @@ internal static class CommitCodec
         var others = new RangeId[(flags & HasOthers) != 0 ? input.UInt16() : 0];
         for (var i = 0; i < others.Length; i++)
             others[i] = new RangeId(input.Int64());
-        var stamp = (flags & HasStamp) != 0 ? StampCodec.Read(input) : null;
+        var stamp = (flags & HasStamp) != 0 ? IdempotencyCodec.Read(input) : null;
         var head = new Head(id, deadline, stamp, (flags & HasExisted) != 0, others)
         {
-            Terms = (flags & HasTerms) != 0 ? StampTerms.Read(input) : null,
+            Terms = (flags & HasTerms) != 0 ? IdempotencyTerms.Read(input) : null,
         };
         return (head, RangeWriteCodec.Decode(input));
     }

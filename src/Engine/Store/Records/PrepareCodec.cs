@@ -14,8 +14,8 @@ namespace GrainDb.Engine.Records;
 /// u64 read timestamp | u64 deadline
 /// u8  flags            1 idempotency stamp, 2 the first key had a live version, 4 terms
 /// u16 participants, each: i64 range; the first is the anchor
-/// ... stamp            only with flag 1: <see cref="StampCodec"/>
-/// ... terms            only with flag 4: <see cref="StampTerms"/>
+/// ... stamp            only with flag 1: <see cref="IdempotencyCodec"/>
+/// ... terms            only with flag 4: <see cref="IdempotencyTerms"/>
 /// u16 writes, each:    u8 flags: 1 tombstone, 2 time to live, 4 expiry that does not depend on the commit,
 ///                                8 the tombstone has stored bytes
 ///                      u16 key length, key
@@ -53,7 +53,7 @@ internal static class PrepareCodec
         foreach (var participant in transaction.Participants)
             output.Int64(participant.Value);
         if (transaction.Idempotency is { } stamp)
-            StampCodec.Write(stamp, output);
+            IdempotencyCodec.Write(stamp, output);
         transaction.Terms?.Write(output);
         output.UInt16(transaction.Writes.Length);
         foreach (var write in transaction.Writes)
@@ -81,8 +81,8 @@ internal static class PrepareCodec
         var deadline = input.Timestamp();
         var flags = input.Flags(Stamped | Existed | HasTerms);
         var participants = Many(input, reader => new RangeId(reader.Int64()));
-        var stamp = (flags & Stamped) != 0 ? StampCodec.Read(input) : null;
-        StampTerms? terms = (flags & HasTerms) != 0 ? StampTerms.Read(input) : null;
+        var stamp = (flags & Stamped) != 0 ? IdempotencyCodec.Read(input) : null;
+        IdempotencyTerms? terms = (flags & HasTerms) != 0 ? IdempotencyTerms.Read(input) : null;
         var writes = Many(input, ReadOne);
         var readKeys = Many(input, ReadKey);
         var intervals = Many(input, ReadInterval);

@@ -70,7 +70,7 @@ internal sealed class PreparedTransaction
     public IdempotencyStamp? Idempotency { get; }
 
     /// <inheritdoc cref="CommitCodec.Head.Terms"/>
-    public StampTerms? Terms { get; init; }
+    public IdempotencyTerms? Terms { get; init; }
 
     /// <summary>Whether the first key had a live version. Stored with <see cref="Idempotency"/>.</summary>
     public bool Existed { get; }
@@ -81,7 +81,7 @@ internal sealed class PreparedTransaction
         RangeId[] participants,
         Timestamp prepared,
         bool existed,
-        StampTerms? terms = null
+        IdempotencyTerms? terms = null
     ) =>
         new(
             work.Transaction,

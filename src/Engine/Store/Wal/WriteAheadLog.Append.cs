@@ -264,7 +264,7 @@ public sealed partial class WriteAheadLog
         _lastTimestamp = Timestamp.Later(_lastTimestamp, records.LargestTimestamp);
     }
 
-    private AppenderTurn EnterAppender()
+    private AppenderScope EnterAppender()
     {
         if (Interlocked.Exchange(ref _appending, 1) != 0)
             throw new InvalidOperationException("the log is being changed by another caller");
@@ -272,7 +272,7 @@ public sealed partial class WriteAheadLog
         return new(this);
     }
 
-    private readonly struct AppenderTurn(WriteAheadLog log) : IDisposable
+    private readonly struct AppenderScope(WriteAheadLog log) : IDisposable
     {
         public void Dispose()
         {

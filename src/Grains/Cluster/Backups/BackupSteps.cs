@@ -82,7 +82,7 @@ internal sealed class BackupSteps(
             );
     }
 
-    public async Task<BackupManifest> RunAsync(JobRun run, IBackupStore store, ILogger logger)
+    public async Task<BackupManifest> RunAsync(BackupProgress run, IBackupStore store, ILogger logger)
     {
         DiscardFailed(store, logger);
         var expected = snapshot.BackupJobs.Select(row => row.Job.Bytes).Append(ExpectedBytes).Max();
@@ -113,7 +113,7 @@ internal sealed class BackupSteps(
         }
     }
 
-    private async Task<BackupManifest> UploadAsync(JobRun run, IBackupStore store, long expectedBytes)
+    private async Task<BackupManifest> UploadAsync(BackupProgress run, IBackupStore store, long expectedBytes)
     {
         try
         {
@@ -152,7 +152,7 @@ internal sealed class BackupSteps(
         }
     }
 
-    private async Task<BackupPart> SaveOrExplainAsync(JobRun run, BackupWriter writer, string name)
+    private async Task<BackupPart> SaveOrExplainAsync(BackupProgress run, BackupWriter writer, string name)
     {
         try
         {
@@ -168,7 +168,7 @@ internal sealed class BackupSteps(
         }
     }
 
-    private async Task<BackupPart> SaveAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
+    private async Task<BackupPart> SaveAsync(BackupProgress run, BackupWriter writer, KeyspaceMap map)
     {
         // The last copy of a deleted keyspace must not depend on a damaged file.
         var standsAlone = map.AwaitsBackup && BackupHistory.OpenDamage(snapshot.BackupJobs) is not null;
@@ -187,7 +187,12 @@ internal sealed class BackupSteps(
             : part;
     }
 
-    private async Task<BackupPart> SaveKeysAsync(JobRun run, BackupWriter writer, KeyspaceMap map, BackupPart? earlier)
+    private async Task<BackupPart> SaveKeysAsync(
+        BackupProgress run,
+        BackupWriter writer,
+        KeyspaceMap map,
+        BackupPart? earlier
+    )
     {
         var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
         var tellsChanges = hasHistory || SystemKeyspaces.HasSagas(map.Keyspace.Name);
@@ -200,7 +205,7 @@ internal sealed class BackupSteps(
     }
 
     /// <returns>The earliest moment that the part has.</returns>
-    private async Task<Timestamp> SaveAllAsync(JobRun run, BackupWriter writer, KeyspaceMap map, Timestamp from)
+    private async Task<Timestamp> SaveAllAsync(BackupProgress run, BackupWriter writer, KeyspaceMap map, Timestamp from)
     {
         await foreach (var page in transfer.ReadAsync(run, map, from, at, changesOnly: false))
         {
@@ -216,7 +221,12 @@ internal sealed class BackupSteps(
     /// A keyspace without history cannot tell its changes. If it has the very bytes that the chain has, its part stays
     /// empty. One that was idle last time is compared first, so that nothing travels to the store.
     /// </summary>
-    private async Task<bool> SaveIfChangedAsync(JobRun run, BackupWriter writer, KeyspaceMap map, BackupPart earlier)
+    private async Task<bool> SaveIfChangedAsync(
+        BackupProgress run,
+        BackupWriter writer,
+        KeyspaceMap map,
+        BackupPart earlier
+    )
     {
         var (saved, bytes) = (previous!.FullHashOf(earlier), run.Bytes);
         if (earlier.IsIncremental)
@@ -242,7 +252,7 @@ internal sealed class BackupSteps(
     /// <returns>
     /// False if a range may have collected tombstones that the previous backup lacks. Their keys would come back.
     /// </returns>
-    private async Task<bool> TrySaveChangesAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
+    private async Task<bool> TrySaveChangesAsync(BackupProgress run, BackupWriter writer, KeyspaceMap map)
     {
         var since = previous!.Manifest.Timestamp;
         await foreach (var page in transfer.ReadAsync(run, map, since, at, changesOnly: true))

@@ -34,7 +34,7 @@ internal sealed class JobRunner(
         BackupJob job,
         long nextRangeId,
         IdempotencyStamp? idempotency,
-        Func<JobRun, Task> steps
+        Func<BackupProgress, Task> steps
     )
     {
         var stopping = await _started.Task;
@@ -60,7 +60,7 @@ internal sealed class JobRunner(
         await Task.Delay(Timeout.InfiniteTimeSpan, Time, stopping);
     }
 
-    private async Task CarryOutAsync(JobRun run, Func<JobRun, Task> steps)
+    private async Task CarryOutAsync(BackupProgress run, Func<BackupProgress, Task> steps)
     {
         try
         {

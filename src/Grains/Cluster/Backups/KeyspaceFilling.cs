@@ -4,7 +4,7 @@ using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
-using GrainDb.Engine.Transactions;
+using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
@@ -19,7 +19,7 @@ internal sealed class KeyspaceFilling(
     KeyspaceTransfer transfer,
     LiveNodes live,
     CopyRoom room,
-    CoordinatorContext context,
+    HybridLogicalClock clock,
     StorageOptions storage,
     NodeOptions node
 )
@@ -38,7 +38,7 @@ internal sealed class KeyspaceFilling(
     /// parts that are large enough to fill their ranges keep all.
     /// </summary>
     public async Task<IReadOnlyList<byte[]>> FindStartsAsync(
-        JobRun run,
+        BackupProgress run,
         SavedKeyspace saved,
         KeyspaceDescriptor target,
         RestorePlan plan
@@ -68,7 +68,7 @@ internal sealed class KeyspaceFilling(
 
     /// <returns>Whether a version names a lease.</returns>
     public async Task<bool> RunAsync(
-        JobRun run,
+        BackupProgress run,
         KeyspaceMap map,
         SavedKeyspace saved,
         RestorePlan plan,
@@ -109,7 +109,7 @@ internal sealed class KeyspaceFilling(
 
     /// <summary>A damaged version can be refused before its block is checked. The error must name the file.</summary>
     private static async Task ForEachAsync(
-        JobRun run,
+        BackupProgress run,
         PartMerge merge,
         IEnumerable<IReadOnlyList<MvccRow>> blocks,
         Func<IReadOnlyList<MvccRow>, Task> take
@@ -137,9 +137,9 @@ internal sealed class KeyspaceFilling(
         }
     }
 
-    public async Task<RestoredSagas> ReadDefinitionsAsync(JobRun run, RestorePlan plan)
+    public async Task<RestoredSagas> ReadDefinitionsAsync(BackupProgress run, RestorePlan plan)
     {
-        var sagas = new RestoredSagas(plan.At, context.Clock.Now());
+        var sagas = new RestoredSagas(plan.At, clock.Now());
         foreach (var (saved, _) in plan.Keyspaces.Where(pair => pair.Target.Name == SystemKeyspaces.Sagas))
         {
             using var merge = new PartMerge(saved, MergeBytes);
@@ -159,7 +159,7 @@ internal sealed class KeyspaceFilling(
     /// download.
     /// </summary>
     private async Task<long[]> MeasureAsync(
-        JobRun run,
+        BackupProgress run,
         KeyspaceMap map,
         SavedKeyspace saved,
         IEnumerable<IReadOnlyList<MvccRow>> blocks
@@ -197,7 +197,7 @@ internal sealed class KeyspaceFilling(
         return true;
     }
 
-    private async Task ReserveAsync(JobRun run, KeyspaceMap map, long[] sizes, bool releases)
+    private async Task ReserveAsync(BackupProgress run, KeyspaceMap map, long[] sizes, bool releases)
     {
         foreach (var (range, bytes) in map.Ranges.Zip(sizes).Where(sized => sized.Second > 0))
         {

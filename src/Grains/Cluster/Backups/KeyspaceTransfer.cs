@@ -55,7 +55,7 @@ internal sealed class KeyspaceTransfer(
     /// Reads a keyspace as <see cref="RangeExport"/> says. An eventual one has no timestamps: it is read as it is.
     /// </summary>
     public IAsyncEnumerable<ExportPage> ReadAsync(
-        JobRun run,
+        BackupProgress run,
         KeyspaceMap map,
         Timestamp after,
         Timestamp upTo,
@@ -69,7 +69,7 @@ internal sealed class KeyspaceTransfer(
     /// Reads all versions, and misses no acknowledged write. One replica alone can acknowledge an eventual write, so
     /// all that are not lost must answer.
     /// </summary>
-    public IAsyncEnumerable<ExportPage> ReadEveryWriteAsync(JobRun run, KeyspaceMap map, Timestamp upTo) =>
+    public IAsyncEnumerable<ExportPage> ReadEveryWriteAsync(BackupProgress run, KeyspaceMap map, Timestamp upTo) =>
         map.Keyspace.Family == KeyspaceFamily.Strong
             ? ReadAsync(run, map, Timestamp.Zero, upTo, changesOnly: false)
             : ReadPartitionsAsync(run, map, ofAll: true);
@@ -78,7 +78,7 @@ internal sealed class KeyspaceTransfer(
     /// The digest of an eventual keyspace, for which no key is read. Null for a strong keyspace, and while replicas
     /// differ or no quorum answers.
     /// </summary>
-    public async Task<string?> DigestAsync(JobRun run, KeyspaceMap map)
+    public async Task<string?> DigestAsync(BackupProgress run, KeyspaceMap map)
     {
         if (map.Keyspace.Family != KeyspaceFamily.Eventual)
             return null;
@@ -97,7 +97,7 @@ internal sealed class KeyspaceTransfer(
     /// Makes versions durable on a quorum, in a keyspace that is being restored. Such a keyspace neither splits nor
     /// moves.
     /// </summary>
-    public async Task WriteAsync(JobRun run, KeyspaceMap map, IEnumerable<MvccRow> rows)
+    public async Task WriteAsync(BackupProgress run, KeyspaceMap map, IEnumerable<MvccRow> rows)
     {
         var isStrong = map.Keyspace.Family == KeyspaceFamily.Strong;
         foreach (var ofRange in rows.GroupBy(row => map.IndexOf((isStrong ? row.Key : map.RoutingKeyOf(row.Key)).Span)))
@@ -121,13 +121,13 @@ internal sealed class KeyspaceTransfer(
     /// Ends the import of a strong keyspace. It refuses reads before <paramref name="historyFrom"/>, whose versions the
     /// backup lacks.
     /// </summary>
-    public async Task SealAsync(JobRun run, KeyspaceMap map, Timestamp historyFrom)
+    public async Task SealAsync(BackupProgress run, KeyspaceMap map, Timestamp historyFrom)
     {
         for (var index = 0; index < map.Ranges.Count; index++)
             await ImportAsync(run, map, index, [], Timestamp.Later(historyFrom, Timestamp.Zero.Next));
     }
 
-    private async IAsyncEnumerable<ExportPage> ReadRangesAsync(JobRun run, KeyspaceMap map, RangeExport request)
+    private async IAsyncEnumerable<ExportPage> ReadRangesAsync(BackupProgress run, KeyspaceMap map, RangeExport request)
     {
         while (true)
         {
@@ -141,13 +141,24 @@ internal sealed class KeyspaceTransfer(
         }
     }
 
-    private Task<Failure?> ImportAsync(JobRun run, KeyspaceMap map, int index, byte[] versions, Timestamp threshold) =>
+    private Task<Failure?> ImportAsync(
+        BackupProgress run,
+        KeyspaceMap map,
+        int index,
+        byte[] versions,
+        Timestamp threshold
+    ) =>
         CallAsync(run, map, map.Ranges[index].Start, (leader, generation) =>
             leader.ImportAsync(new(versions, threshold, generation))
         );
 
     /// <summary>Calls the leader of a key. Imports are idempotent, so they are repeated like reads.</summary>
-    private Task<T> CallAsync<T>(JobRun run, KeyspaceMap map, byte[] key, Func<IKeyRange, long, ValueTask<T>> call)
+    private Task<T> CallAsync<T>(
+        BackupProgress run,
+        KeyspaceMap map,
+        byte[] key,
+        Func<IKeyRange, long, ValueTask<T>> call
+    )
         where T : IFailable<T>? =>
         run.RetryAsync(async () =>
         {
@@ -165,7 +176,7 @@ internal sealed class KeyspaceTransfer(
             return result?.Failure is { } failure ? throw new GrainDbException(failure) : result;
         });
 
-    private async IAsyncEnumerable<ExportPage> ReadPartitionsAsync(JobRun run, KeyspaceMap map, bool ofAll)
+    private async IAsyncEnumerable<ExportPage> ReadPartitionsAsync(BackupProgress run, KeyspaceMap map, bool ofAll)
     {
         foreach (var range in map.Ranges)
         {

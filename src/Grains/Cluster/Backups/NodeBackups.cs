@@ -88,7 +88,7 @@ internal sealed class NodeBackups(
         BackupSteps StepsAfter(ContinuedBackup? previous, long expectedBytes = 0) =>
             new(transfer, snapshot, at, new(To: null), previous) { IsScheduled = true, ExpectedBytes = expectedBytes };
 
-        async Task RunAsync(JobRun run)
+        async Task RunAsync(BackupProgress run)
         {
             var listing = await stored.ListAsync(run.Stopping);
             var damageFoundAt = BackupHistory.LastDamage(snapshot.BackupJobs)?.StartedAt;

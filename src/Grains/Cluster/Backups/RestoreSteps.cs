@@ -75,7 +75,7 @@ internal sealed class RestoreSteps(
             );
     }
 
-    public async Task RunAsync(JobRun run, RestorePlan plan)
+    public async Task RunAsync(BackupProgress run, RestorePlan plan)
     {
         await MakeRoomAsync(run, plan.Replaced);
         await TakeOverLeadAsync(run, plan.Manifest.Timestamp);
@@ -123,7 +123,7 @@ internal sealed class RestoreSteps(
         KeyspaceState state
     ) => maps.Select(map => MetaChange.Put(KeyspaceTransfer.Find(snapshot, map).Keyspace, state));
 
-    private async Task MakeRoomAsync(JobRun run, IReadOnlyList<KeyspaceMap> replaced)
+    private async Task MakeRoomAsync(BackupProgress run, IReadOnlyList<KeyspaceMap> replaced)
     {
         if (replaced.Count == 0)
             return;
@@ -154,7 +154,7 @@ internal sealed class RestoreSteps(
     /// The saved database's timestamps were ahead of its clocks, and new versions must be above the restored ones. The
     /// other nodes follow this one at their next comparison, and would refuse the versions until then.
     /// </summary>
-    private async Task TakeOverLeadAsync(JobRun run, Timestamp saved)
+    private async Task TakeOverLeadAsync(BackupProgress run, Timestamp saved)
     {
         if (context.Clock.TryReceive(saved))
             return;
@@ -171,7 +171,7 @@ internal sealed class RestoreSteps(
             });
     }
 
-    private async Task RequireEmptyAsync(JobRun run, IReadOnlyList<KeyspaceMap> replaced)
+    private async Task RequireEmptyAsync(BackupProgress run, IReadOnlyList<KeyspaceMap> replaced)
     {
         foreach (var map in replaced)
         {
@@ -214,7 +214,11 @@ internal sealed class RestoreSteps(
             row.Key.Span.SequenceEqual(SagaKeys.Definition(definition.Name, definition.Version))
         );
 
-    private async Task<KeyspaceMap> CreateAsync(JobRun run, KeyspaceDescriptor target, IReadOnlyList<byte[]> starts)
+    private async Task<KeyspaceMap> CreateAsync(
+        BackupProgress run,
+        KeyspaceDescriptor target,
+        IReadOnlyList<byte[]> starts
+    )
     {
         // One write creates all ranges. Of more than it can hold, neighbours become one range, which splits again
         // later.

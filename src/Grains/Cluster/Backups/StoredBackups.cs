@@ -18,7 +18,7 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
     /// <summary>A store that fails for so many files fails as a whole. Each of them may cost a time limit.</summary>
     private const int MaxUnread = 16;
 
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
     private readonly ConcurrentDictionary<StoredBackup, BackupEntry> _known = new();
 
     public IBackupStore Store => nodeStore.Get();
@@ -35,12 +35,12 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
     public async Task<T> ReadAsync<T>(Func<IBackupStore, T> read, CancellationToken cancellationToken)
     {
         var store = Store;
-        await _turn.WaitAsync(cancellationToken);
-        var reading = InTurnAsync();
+        await _lock.WaitAsync(cancellationToken);
+        var reading = LockedAsync();
         reading.Ignore();
         return await reading.WaitAsync(cancellationToken);
 
-        async Task<T> InTurnAsync()
+        async Task<T> LockedAsync()
         {
             try
             {
@@ -48,7 +48,7 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
             }
             finally
             {
-                _turn.Release();
+                _lock.Release();
             }
         }
     }
@@ -68,7 +68,7 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
         }
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _lock.Dispose();
 
     private static void ForEach<T>(IEnumerable<T> items, Action<T> read)
     {

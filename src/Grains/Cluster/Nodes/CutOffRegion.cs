@@ -35,7 +35,7 @@ internal sealed class CutOffRegion(
     /// Returns whether the node is ready. It takes the catalog from its disk only after it has tried its links, because
     /// that copy may be long outdated.
     /// </summary>
-    public async Task<bool> GoesOnAsync()
+    public async Task<bool> IsReadyAsync()
     {
         if (!live.HasRemoteNodes || live.IsConnecting)
             return false;

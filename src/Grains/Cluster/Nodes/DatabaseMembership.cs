@@ -84,7 +84,7 @@ internal sealed class DatabaseMembership(
         catch (Exception exception)
         {
             notReady =
-                await cutOff.GoesOnAsync().WaitAsync(stopping) ? null
+                await cutOff.IsReadyAsync().WaitAsync(stopping) ? null
                 : exception is GrainDbException ? exception.AsDetail()
                 : $"the catalog does not answer: {exception.WithCauses()}";
         }

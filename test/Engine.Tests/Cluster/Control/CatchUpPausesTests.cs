@@ -14,7 +14,7 @@ public sealed class CatchUpPausesTests
     {
         var time = new FakeTimeProvider();
         var pauses = new CatchUpPauses(time);
-        Assert.True(pauses.TakeTurn(Range, "silo"));
+        Assert.True(pauses.TryBegin(Range, "silo"));
 
         foreach (var seconds in (int[])[10, 20, 40, 80, 160, 300, 300])
         {
@@ -22,9 +22,9 @@ public sealed class CatchUpPausesTests
             pauses.Review(isLed: _ => true, lacksRecords: _ => false);
             time.Advance(TimeSpan.FromSeconds(seconds - 1));
             pauses.Review(isLed: _ => false, lacksRecords: _ => true);
-            Assert.False(pauses.TakeTurn(Range, "silo"));
+            Assert.False(pauses.TryBegin(Range, "silo"));
             time.Advance(TimeSpan.FromSeconds(1));
-            Assert.True(pauses.TakeTurn(Range, "silo"));
+            Assert.True(pauses.TryBegin(Range, "silo"));
         }
     }
 
@@ -32,10 +32,10 @@ public sealed class CatchUpPausesTests
     public void A_voter_that_has_restarted_or_had_caught_up_waits_for_no_pause()
     {
         var pauses = new CatchUpPauses(new FakeTimeProvider());
-        Assert.True(pauses.TakeTurn(Range, "silo"));
+        Assert.True(pauses.TryBegin(Range, "silo"));
 
-        Assert.True(pauses.TakeTurn(Range, "next silo"));
+        Assert.True(pauses.TryBegin(Range, "next silo"));
         pauses.Review(isLed: _ => false, lacksRecords: _ => false);
-        Assert.True(pauses.TakeTurn(Range, "next silo"));
+        Assert.True(pauses.TryBegin(Range, "next silo"));
     }
 }

@@ -64,7 +64,7 @@ public sealed class LeaderLocatorTests
     {
         _locator.Need(Range, LeaderNeed.OfRequest, Now);
         Run(Now);
-        Assert.Empty(Run(Now + Options.ColdTurn).OfType<LocatorEffect.AskToCampaign>());
+        Assert.Empty(Run(Now + Options.ColdCampaignStagger).OfType<LocatorEffect.AskToCampaign>());
         Assert.Contains(new LocatorEffect.AskToCampaign("b", ElectionReason.Request), Run(Now + Options.SearchTime));
         Assert.Equal([new LocatorEffect.End(null)], Run(Now + (2 * Options.SearchTime)));
     }

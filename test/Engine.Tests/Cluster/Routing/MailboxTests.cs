@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Tests.Routing;
 /// <summary>
 /// Node a sends reads to node b. An answer by letter has the key as its value, and one by a call has none.
 /// </summary>
-public sealed class MailboxTests : IEnvelopeCarrier, ILetterDesk
+public sealed class MailboxTests : IEnvelopeCarrier, IEnvelopeDispatcher
 {
     private static readonly MailOptions Options = new() { MinConcurrentRequests = 2, EnvelopeBytes = 8 << 10 };
     private static readonly RangeId Led = new(1);
@@ -123,16 +123,16 @@ public sealed class MailboxTests : IEnvelopeCarrier, ILetterDesk
             _nodes[node].Receive(envelope);
     }
 
-    bool ILetterDesk.MayPost(string node) => !_isStopping;
+    bool IEnvelopeDispatcher.MayPost(string node) => !_isStopping;
 
     object IEnvelopeCarrier.ProcessOf(string node) => _nodes[node];
 
-    bool ILetterDesk.TryAnswer(RangeId range, object? request, Reply reply) =>
+    bool IEnvelopeDispatcher.TryAnswer(RangeId range, object? request, Reply reply) =>
         range == Led
         && request is RangeRead read
         && reply.With(new ValueTask<ReadResult>(new ReadResult { Value = read.Key }));
 
-    void ILetterDesk.ReportFailure(Exception exception) => _world.Fail($"{exception}");
+    void IEnvelopeDispatcher.ReportFailure(Exception exception) => _world.Fail($"{exception}");
 
     private static byte[] ValueOf(Task<ReadResult> read)
     {

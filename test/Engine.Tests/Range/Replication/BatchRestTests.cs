@@ -84,7 +84,7 @@ public sealed class BatchRestTests
     }
 
     [Fact]
-    public void OrWhenTheRestIsOver()
+    public void A_batch_is_sent_when_its_delay_ends()
     {
         var (trio, _, behind) = Resting();
 

@@ -8,15 +8,15 @@ namespace GrainDb.Engine.Tests.Replication;
 public sealed class LogApplierTests
 {
     private readonly RangeRig _rig = RangeRig.New();
-    private readonly Lock _turn = new();
+    private readonly Lock _logLock = new();
     private readonly LogApplier _applier;
 
-    public LogApplierTests() => _applier = new LogApplier(_rig.Replica, ReplicationOptions.Default, _turn);
+    public LogApplierTests() => _applier = new LogApplier(_rig.Replica, ReplicationOptions.Default, _logLock);
 
     [Fact]
     public void What_a_leader_closed_counts_once_everything_before_it_is_applied()
     {
-        using var turn = _turn.EnterScope();
+        using var locked = _logLock.EnterScope();
         var closed = _rig.Clock.Now();
         _applier.Commit(_rig.Replica.AppliedLsn, verified: _rig.Replica.AppliedLsn.Next, closed);
         _applier.ApplySome();
@@ -31,7 +31,7 @@ public sealed class LogApplierTests
     [Fact]
     public void What_was_closed_behind_truncated_records_counts_no_more()
     {
-        using var turn = _turn.EnterScope();
+        using var locked = _logLock.EnterScope();
         _applier.Commit(_rig.Replica.AppliedLsn, verified: _rig.Replica.AppliedLsn.Next, _rig.Clock.Now());
         lock (_rig.Replica.Gate)
             _applier.Truncate(_rig.Replica.AppliedLsn.Next);
@@ -45,7 +45,7 @@ public sealed class LogApplierTests
     [Fact]
     public void A_committed_record_that_is_not_in_the_log_stops_the_range()
     {
-        using var turn = _turn.EnterScope();
+        using var locked = _logLock.EnterScope();
         _applier.Commit(_rig.Replica.AppliedLsn.Next);
 
         Assert.True(_applier.HasUnapplied);

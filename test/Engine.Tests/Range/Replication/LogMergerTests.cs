@@ -14,7 +14,7 @@ namespace GrainDb.Engine.Tests.Replication;
 public sealed class LogMergerTests : IDisposable
 {
     private readonly RangeReplica _replica;
-    private readonly Lock _turn = new();
+    private readonly Lock _logLock = new();
     private readonly LogApplier _applier;
     private readonly LogMerger _merger;
 
@@ -28,14 +28,14 @@ public sealed class LogMergerTests : IDisposable
             disk,
             new HybridLogicalClock(new FakeTimeProvider(), HybridLogicalClock.DefaultMaxOffset)
         );
-        _applier = new LogApplier(_replica, ReplicationOptions.Default, _turn);
+        _applier = new LogApplier(_replica, ReplicationOptions.Default, _logLock);
         _merger = new LogMerger(_replica, _applier);
     }
 
     [Fact]
     public void What_matches_stays_and_what_is_missing_is_appended()
     {
-        using var turn = _turn.EnterScope();
+        using var locked = _logLock.EnterScope();
         Assert.Equal(new Lsn(3), _merger.Merge(Lsn.Zero, Records(1, 3, epoch: 1)));
 
         Assert.Equal(new Lsn(5), _merger.Merge(Lsn.Zero, Records(1, 5, epoch: 1)));
@@ -47,7 +47,7 @@ public sealed class LogMergerTests : IDisposable
     [Fact]
     public void The_first_record_that_differs_goes_with_all_behind_it()
     {
-        using var turn = _turn.EnterScope();
+        using var locked = _logLock.EnterScope();
         _merger.Merge(Lsn.Zero, Records(1, 5, epoch: 1));
 
         _merger.Merge(new Lsn(2), Records(3, 3, epoch: 2));
@@ -59,7 +59,7 @@ public sealed class LogMergerTests : IDisposable
     [Fact]
     public void What_is_committed_is_never_taken_away()
     {
-        using var turn = _turn.EnterScope();
+        using var locked = _logLock.EnterScope();
         _merger.Merge(Lsn.Zero, Records(1, 5, epoch: 1));
         _applier.Commit(new Lsn(3));
 

@@ -17,7 +17,7 @@ public sealed class SnapshotReceiverTests : IDisposable
 
     private readonly FaultyFileSystem _disk = new();
     private readonly RangeReplica _replica;
-    private readonly Lock _turn = new();
+    private readonly Lock _logLock = new();
     private readonly LogApplier _applier;
     private readonly LogMerger _log;
     private readonly SnapshotReceiver _receiver;
@@ -38,7 +38,7 @@ public sealed class SnapshotReceiverTests : IDisposable
             _disk,
             new HybridLogicalClock(source.Time, HybridLogicalClock.DefaultMaxOffset)
         );
-        _applier = new LogApplier(_replica, ReplicationOptions.Default, _turn);
+        _applier = new LogApplier(_replica, ReplicationOptions.Default, _logLock);
         _log = new LogMerger(_replica, _applier);
         _receiver = new SnapshotReceiver(_replica, _log, _applier);
     }
@@ -104,7 +104,7 @@ public sealed class SnapshotReceiverTests : IDisposable
         _disk.Faults = _ =>
         {
             _disk.Faults = _ => DiskFault.None;
-            lock (_turn)
+            lock (_logLock)
                 meanwhile = _receiver.Receive(_chunks[^1]);
             return DiskFault.None;
         };
@@ -118,7 +118,7 @@ public sealed class SnapshotReceiverTests : IDisposable
 
     public void Dispose()
     {
-        lock (_turn)
+        lock (_logLock)
             _receiver.Dispose();
         _log.Dispose();
         _replica.Dispose();
@@ -126,7 +126,7 @@ public sealed class SnapshotReceiverTests : IDisposable
 
     private int Receive(SnapshotChunk chunk)
     {
-        using var turn = _turn.EnterScope();
+        using var locked = _logLock.EnterScope();
         var answer = _receiver.Receive(chunk);
         Assert.Equal(AppendOutcome.Accepted, answer.Outcome);
         return answer.NextIndex;

@@ -147,10 +147,10 @@ internal sealed class TransactionLog
     private void Add(byte type, Timestamp at, byte[] payload) => Entries.Add(new(type, at, payload));
 
     /// <summary>The room is so small that records and answers are dropped.</summary>
-    private StampTerms? Terms() =>
+    private IdempotencyTerms? Terms() =>
         _random.Next(4) == 0
             ? null
-            : new StampTerms(
+            : new IdempotencyTerms(
                 TimeSpan.FromMilliseconds(_random.Next(1, _random.Next(2) == 0 ? 200 : 20_000)),
                 IsBrief: _random.Next(3) == 0,
                 (uint)_random.Next(3),

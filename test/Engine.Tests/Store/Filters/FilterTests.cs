@@ -45,12 +45,12 @@ public sealed class FilterTests
                     )
                 )
                 {
-                    var found = plan.Lanes.SelectMany(lanes =>
+                    var found = plan.Sources.SelectMany(sources =>
                         wanted
                             .Select(key => (Key: key, Position: plan.PositionOf(Bytes(key), documents[key])))
                             .Where(row =>
                                 plan.Index.Layout.EntriesOf(Bytes(row.Key), documents[row.Key], plan.NeedsWideIndex)
-                                    .Any(entry => lanes.Exists(lane => Gives(lane, entry, row.Position)))
+                                    .Any(entry => sources.Exists(source => Gives(source, entry, row.Position)))
                             )
                             .OrderBy(row => row.Position, ByteOrder.Instance)
                             .Select(row => row.Key)
@@ -161,8 +161,8 @@ public sealed class FilterTests
             )
         );
 
-    private static bool Gives(EntryLane lane, byte[] entry, byte[] position) =>
-        !lane.Entries.Within(new(entry, [.. entry, 0])).IsEmpty && lane.PositionOf(entry).SequenceEqual(position);
+    private static bool Gives(EntrySource source, byte[] entry, byte[] position) =>
+        !source.Entries.Within(new(entry, [.. entry, 0])).IsEmpty && source.PositionOf(entry).SequenceEqual(position);
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 

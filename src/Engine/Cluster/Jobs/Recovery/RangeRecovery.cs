@@ -433,11 +433,11 @@ internal sealed class RangeRecovery(
     )
     {
         var answers = await Task.WhenAll(
-            surveys.GroupBy(each => each.Node, each => each.Survey).Select(AskInTurnAsync)
+            surveys.GroupBy(each => each.Node, each => each.Survey).Select(AskOneByOneAsync)
         );
         return [.. answers.SelectMany(ofNode => ofNode)];
 
-        async Task<List<(RemainsSurvey, ReplicaRemains)>> AskInTurnAsync(IGrouping<string, RemainsSurvey> ofNode)
+        async Task<List<(RemainsSurvey, ReplicaRemains)>> AskOneByOneAsync(IGrouping<string, RemainsSurvey> ofNode)
         {
             var found = new List<(RemainsSurvey, ReplicaRemains)>();
             var atOnce = ofNode.All(survey => survey.Parts is []) ? OpenedAtOnce : 1;

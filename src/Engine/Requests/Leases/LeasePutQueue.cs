@@ -4,9 +4,9 @@ namespace GrainDb.Engine.Leases;
 
 /// <summary>
 /// Lets the puts of one node that compete for a lease go one after the other. Of those that add keys at once only one
-/// can commit, so the attempts of the others would be wasted. Nothing but speed depends on the turns.
+/// can commit, so the attempts of the others would be wasted. Nothing but speed depends on this queue.
 /// </summary>
-internal sealed class LeaseTurns(TimeProvider time)
+internal sealed class LeasePutQueue(TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<LeaseRows, Task> _last = [];
@@ -19,12 +19,12 @@ internal sealed class LeaseTurns(TimeProvider time)
         CancellationToken cancellationToken
     )
     {
-        var turn = new TaskCompletionSource();
+        var finished = new TaskCompletionSource();
         Task before;
         lock (_gate)
         {
             before = _last.GetValueOrDefault(lease, Task.CompletedTask);
-            _last[lease] = turn.Task;
+            _last[lease] = finished.Task;
         }
 
         try
@@ -41,11 +41,11 @@ internal sealed class LeaseTurns(TimeProvider time)
         {
             lock (_gate)
             {
-                if (_last.GetValueOrDefault(lease) == turn.Task)
+                if (_last.GetValueOrDefault(lease) == finished.Task)
                     _last.Remove(lease);
             }
 
-            turn.SetResult();
+            finished.SetResult();
         }
     }
 }

@@ -5,15 +5,15 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Cluster.Tests.Hosting;
 
-public sealed class CheckpointTurnTests
+public sealed class CheckpointQueueTests
 {
     private const long VerySlow = 1; // byte per second
 
-    private readonly CheckpointTurn _turn;
+    private readonly CheckpointQueue _turn;
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<string> _written = [];
 
-    public CheckpointTurnTests() => _turn = new CheckpointTurn(Write, PoolScheduler.Instance, TimeProvider.System);
+    public CheckpointQueueTests() => _turn = new CheckpointQueue(Write, PoolScheduler.Instance, TimeProvider.System);
 
     [Fact]
     public async Task WhoeverWaitsForOneMakesTheSlowOneHurryAndHasHisOwnBehindIt()

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Records;
 /// u8 key length, key (ASCII) | u128 hash of the request | u32 answer length, answer
 /// </code>
 /// </summary>
-internal static class StampCodec
+internal static class IdempotencyCodec
 {
     public static void Write(IdempotencyStamp stamp, PayloadWriter output)
     {

@@ -9,14 +9,14 @@ namespace GrainDb.Providers.Queues;
 /// <summary>The waiting rows of one stream, numbered in their order: first the parked ones, then the others.</summary>
 /// <remarks>
 /// What must hold: a row lies before <see cref="Settled"/> only if the subscribers were read after its arrival, and
-/// each one's courier has passed it.
+/// each one's delivery has passed it.
 /// </remarks>
-internal sealed class Lane(QualifiedStreamId stream, HeldQueue queue, EventSequenceTokenV2 firstToken)
+internal sealed class StreamBacklog(QualifiedStreamId stream, HeldQueue queue, EventSequenceTokenV2 firstToken)
 {
     private readonly List<QueuedRow> _rows = [];
-    private readonly Dictionary<Subscriber, Courier> _couriers = [];
+    private readonly Dictionary<Subscriber, SubscriberDelivery> _deliveries = [];
 
-    /// <summary>The rows before this position have their couriers.</summary>
+    /// <summary>The rows before this position have their deliveries.</summary>
     private long _addressed;
 
     public QualifiedStreamId Stream => stream;
@@ -36,14 +36,14 @@ internal sealed class Lane(QualifiedStreamId stream, HeldQueue queue, EventSeque
 
     public long End => ParkedEnd + _rows.Count;
 
-    public long Settled => _couriers.Count == 0 ? _addressed : _couriers.Values.Min(courier => courier.Next);
+    public long Settled => _deliveries.Count == 0 ? _addressed : _deliveries.Values.Min(delivery => delivery.Next);
 
     public EventSequenceTokenV2 NextToken { get; private set; } = firstToken;
 
     /// <summary>Those that are not parked.</summary>
     public IReadOnlyList<QueuedRow> Rows => _rows;
 
-    public IEnumerable<Courier> Couriers => _couriers.Values;
+    public IEnumerable<SubscriberDelivery> Deliveries => _deliveries.Values;
 
     public void BeginWith(ParkedRows parked)
     {
@@ -106,7 +106,7 @@ internal sealed class Lane(QualifiedStreamId stream, HeldQueue queue, EventSeque
         }
     }
 
-    public void Remove(Subscriber served) => _couriers.Remove(served);
+    public void Remove(Subscriber served) => _deliveries.Remove(served);
 
     /// <summary>Forgets the rows before a position, which are parked now. Returns their former keys.</summary>
     public List<string> Parked(long end)
@@ -143,10 +143,10 @@ internal sealed class Lane(QualifiedStreamId stream, HeldQueue queue, EventSeque
             );
             foreach (var subscriber in subscribers)
             {
-                if (_couriers.TryGetValue(subscriber, out var courier))
-                    courier.End = end;
+                if (_deliveries.TryGetValue(subscriber, out var delivery))
+                    delivery.End = end;
                 else
-                    (_couriers[subscriber] = new(subscriber, this, queue, _addressed) { End = end })
+                    (_deliveries[subscriber] = new(subscriber, this, queue, _addressed) { End = end })
                         .RunAsync()
                         .Ignore();
             }

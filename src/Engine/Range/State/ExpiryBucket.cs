@@ -5,22 +5,22 @@ namespace GrainDb.Engine.State;
 
 /// <summary>
 /// A queue of idempotency records that end in about the order of their arrival, with their large answers. Guarantees
-/// differ, so each power of two seconds has a lane, and no record waits long behind one that lives longer. The owner
+/// differ, so each power of two seconds has a bucket, and no record waits long behind one that lives longer. The owner
 /// synchronizes.
 /// </summary>
-/// <param name="number">The lane's number. Checkpoints have it.</param>
-internal sealed class ResultLane(byte number)
+/// <param name="number">The bucket's number. Checkpoints have it.</param>
+internal sealed class ExpiryBucket(byte number)
 {
-    /// <summary>The lane of the records that have no guarantee, or no longer.</summary>
+    /// <summary>The bucket of the records that have no guarantee, or no longer.</summary>
     public const byte Spare = 0;
 
     /// <summary>The same for brief records. They are many, and must not push the others out.</summary>
-    public const byte SpareBrief = Lanes - 1;
+    public const byte SpareBrief = Buckets - 1;
 
-    /// <summary>The number of lanes.</summary>
-    public const int Lanes = 2 + (2 * LanesOfAKind);
+    /// <summary>The number of buckets.</summary>
+    public const int Buckets = 2 + (2 * BucketsOfAKind);
 
-    private const int LanesOfAKind = 17;
+    private const int BucketsOfAKind = 17;
     private const int AnswerOverhead = 40;
 
     private readonly ChunkQueue<StoredResult> _results = new();
@@ -29,7 +29,7 @@ internal sealed class ResultLane(byte number)
     public byte Number => number;
 
     /// <summary>Whether its records have a lifetime that their clients chose.</summary>
-    public bool IsBrief => number > LanesOfAKind;
+    public bool IsBrief => number > BucketsOfAKind;
 
     public bool IsSpare => number is Spare or SpareBrief;
 
@@ -52,10 +52,10 @@ internal sealed class ResultLane(byte number)
     /// <summary>The oldest record that still has its large answer. There must be one.</summary>
     public ref readonly StoredResult OldestAnswered => ref this[_answers[0].Position];
 
-    public static byte NumberOf(StampTerms terms)
+    public static byte NumberOf(IdempotencyTerms terms)
     {
-        var length = Math.Min(BitOperations.Log2((uint)terms.Guarantee.TotalSeconds), LanesOfAKind - 1);
-        return (byte)(1 + length + (terms.IsBrief ? LanesOfAKind : 0));
+        var length = Math.Min(BitOperations.Log2((uint)terms.Guarantee.TotalSeconds), BucketsOfAKind - 1);
+        return (byte)(1 + length + (terms.IsBrief ? BucketsOfAKind : 0));
     }
 
     public static byte SpareFor(bool isBrief) => isBrief ? SpareBrief : Spare;

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Records;
 /// <param name="IsBrief">Whether the client chose that time. Such keys get less room afterwards.</param>
 /// <param name="Scope">See <see cref="Interfaces.Transactions.IdempotencyStamp.Scope"/>.</param>
 /// <param name="RoomBytes">The room for guaranteed records from here on.</param>
-internal readonly record struct StampTerms(TimeSpan Guarantee, bool IsBrief, uint Scope, long RoomBytes)
+internal readonly record struct IdempotencyTerms(TimeSpan Guarantee, bool IsBrief, uint Scope, long RoomBytes)
 {
     public void Write(PayloadWriter output)
     {
@@ -21,6 +21,6 @@ internal readonly record struct StampTerms(TimeSpan Guarantee, bool IsBrief, uin
         output.UInt32(checked((uint)RoomBytes));
     }
 
-    public static StampTerms Read(PayloadReader input) =>
+    public static IdempotencyTerms Read(PayloadReader input) =>
         new(TimeSpan.FromMilliseconds((long)input.UInt32()), input.Flags(1) == 1, input.UInt32(), input.UInt32());
 }

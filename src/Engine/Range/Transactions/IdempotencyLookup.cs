@@ -9,10 +9,10 @@ namespace GrainDb.Engine.Transactions;
 
 /// <summary>
 /// Finds out whether a refused one-request transaction is a repetition. The present state must not judge a request that
-/// has taken effect, and only one of its ranges has the stamp that tells. The question to that range is a commit
-/// without writes, which locks and logs nothing.
+/// has taken effect, and only one of its ranges stores the idempotency key. The question to that range is a
+/// commit without writes, which locks and logs nothing.
 /// </summary>
-internal static class StampLookup
+internal static class IdempotencyLookup
 {
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(250));
 

@@ -12,16 +12,16 @@ namespace GrainDb.Engine.Replicas;
 /// <param name="write">Writes a checkpoint, and blocks meanwhile. Must not throw.</param>
 /// <param name="scheduler">Runs it.</param>
 /// <param name="time">The time provider that limits the rate.</param>
-// The fields hold no unmanaged resources, and callers may still wait for the turn after the replica was closed.
+// The fields hold no unmanaged resources, and callers may still wait in the queue after the replica was closed.
 #pragma warning disable CA1001
-internal sealed class CheckpointTurn(
+internal sealed class CheckpointQueue(
     Func<CheckpointPace?, CancellationToken, Lsn?> write,
     IScheduler scheduler,
     TimeProvider time
 )
 #pragma warning restore CA1001
 {
-    private readonly SemaphoreSlim _turn = new(1, 1);
+    private readonly SemaphoreSlim _writing = new(1, 1);
     private readonly CancellationTokenSource _closing = new();
     private volatile CheckpointPace? _pace;
     private int _waiting;
@@ -32,7 +32,7 @@ internal sealed class CheckpointTurn(
     /// <summary>Writes a checkpoint at a limited rate, unless one is already being written.</summary>
     public async Task WhenDueAsync(Func<long> bytesPerSecond, CancellationToken stopping)
     {
-        if (IsEnding || !await _turn.WaitAsync(TimeSpan.Zero, CancellationToken.None))
+        if (IsEnding || !await _writing.WaitAsync(TimeSpan.Zero, CancellationToken.None))
             return;
         try
         {
@@ -46,7 +46,7 @@ internal sealed class CheckpointTurn(
         finally
         {
             _pace = null;
-            _turn.Release();
+            _writing.Release();
         }
     }
 
@@ -58,7 +58,7 @@ internal sealed class CheckpointTurn(
     {
         Interlocked.Increment(ref _waiting);
         _pace?.Hurry();
-        await _turn.WaitAsync(CancellationToken.None); // with a token it would continue on the thread pool
+        await _writing.WaitAsync(CancellationToken.None); // with a token it would continue on the thread pool
         Interlocked.Decrement(ref _waiting);
         try
         {
@@ -66,7 +66,7 @@ internal sealed class CheckpointTurn(
         }
         finally
         {
-            _turn.Release();
+            _writing.Release();
         }
     }
 
@@ -79,8 +79,8 @@ internal sealed class CheckpointTurn(
     public async Task CloseAsync()
     {
         End();
-        await _turn.WaitAsync(CancellationToken.None);
-        _turn.Release();
+        await _writing.WaitAsync(CancellationToken.None);
+        _writing.Release();
     }
 
     private Task<Lsn?> WriteAsync(CheckpointPace? pace, CancellationToken cancellationToken) =>

@@ -9,8 +9,12 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Engine.Wiring;
 
 /// <summary>Hands the requests of envelopes to the node's replicas and leaders.</summary>
-internal sealed partial class LetterDesk(Node own, INodes nodes, RequestProfiler profiler, ILogger<LetterDesk> logger)
-    : ILetterDesk
+internal sealed partial class EnvelopeDispatcher(
+    Node own,
+    INodes nodes,
+    RequestProfiler profiler,
+    ILogger<EnvelopeDispatcher> logger
+) : IEnvelopeDispatcher
 {
     /// <summary>Orleans drops the calls to a node that stops, and an answer in an envelope is a call.</summary>
     public bool MayPost(string node) => !own.Replicas.Leaders.IsLeaving && nodes.Health.CanLead(node);

@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Errors;
 namespace GrainDb.Grains.Backups;
 
 /// <summary>A job on the node that runs it: its pace, its progress, and its retries. One caller at a time.</summary>
-internal sealed class JobRun(
+internal sealed class BackupProgress(
     BackupJob job,
     BackupJobs jobs,
     CatalogCache catalog,

@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Routing;
 
 /// <summary>What a <see cref="Mailbox"/> needs of its node.</summary>
-internal interface ILetterDesk
+internal interface IEnvelopeDispatcher
 {
     /// <summary>Whether requests may go to a node as letters.</summary>
     bool MayPost(string node);

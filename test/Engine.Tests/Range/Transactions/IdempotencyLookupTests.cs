@@ -7,7 +7,7 @@ using Xunit;
 namespace GrainDb.Engine.Tests.Transactions;
 
 /// <summary>A request over several ranges that is refused asks whether it has taken effect before.</summary>
-public sealed class StampLookupTests : IDisposable
+public sealed class IdempotencyLookupTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
     private static readonly IdempotencyStamp Stamp = new("once", 4711, default) { FollowsUnanswered = true };
@@ -23,7 +23,7 @@ public sealed class StampLookupTests : IDisposable
     private readonly TransactionCluster _cluster = new(seed: 1);
     private readonly CoordinatingNode _node;
 
-    public StampLookupTests() => _node = _cluster.NextNode();
+    public IdempotencyLookupTests() => _node = _cluster.NextNode();
 
     public void Dispose() => _cluster.Dispose();
 

@@ -6,12 +6,12 @@ using Orleans.Streams;
 
 namespace GrainDb.Providers.Queues;
 
-/// <summary>Brings a lane's rows to one subscriber, in their order. It ends when it has caught up.</summary>
+/// <summary>Brings a backlog's rows to one subscriber, in their order. It ends when it has caught up.</summary>
 /// <remarks>
 /// What must hold: it passes a row only when a handler has returned, the filter has left the row out, the row is
 /// listed as skipped, or a new read no longer finds the subscription.
 /// </remarks>
-internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue, long start)
+internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog backlog, HeldQueue queue, long start)
 {
     private const int MaxRowsOfOneLoad = 512;
     private const int BytesOfOneLoad = 4 << 20;
@@ -69,20 +69,20 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
                     if (_attempts > 0)
                         await Task.Delay(Pause(), ending);
                 },
-                lane.Stream.StreamId
+                backlog.Stream.StreamId
             );
         }
 
-        lane.Remove(subscriber);
+        backlog.Remove(subscriber);
     }
 
     public void Report(int others)
     {
         if (Next < End)
             queue.Log.SubscriberStands(
-                lane.Stream,
+                backlog.Stream,
                 (long)Waited.TotalSeconds,
-                lane.At(Next)?.Key ?? lane.ParkedKeyOf(Next),
+                backlog.At(Next)?.Key ?? backlog.ParkedKeyOf(Next),
                 To.Grain,
                 To.Id,
                 others,
@@ -111,18 +111,18 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
             return;
 
         // When many catch up at once, each loads only the rows of one call.
-        var room = Math.Max(RowsOfOneCall, (HeldQueue.MaxLoadedBytes - queue.LoadedBytes) / lane.LargestBytes);
+        var room = Math.Max(RowsOfOneCall, (HeldQueue.MaxLoadedBytes - queue.LoadedBytes) / backlog.LargestBytes);
         var count = Math.Clamp(
-            BytesOfOneLoad / lane.LargestBytes,
+            BytesOfOneLoad / backlog.LargestBytes,
             1,
             Math.Min(Math.Min(_rowsToLoad, room), End - Next)
         );
-        var bytes = count * lane.LargestBytes;
+        var bytes = count * backlog.LargestBytes;
         queue.LoadedBytes += bytes;
         try
         {
             // After a failure an operator may have deleted the row.
-            await SettleAsync(await lane.LoadAsync(Next, (int)count, mayUseCache: _attempts == 0));
+            await SettleAsync(await backlog.LoadAsync(Next, (int)count, mayUseCache: _attempts == 0));
         }
         finally
         {
@@ -157,7 +157,7 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
         // Else each event would wait anew for a subscription that nobody resumes.
         if (_failure?.Cause != Cause.NoHandler)
             _failure = null;
-        queue.Sweeper.Add(lane);
+        queue.Sweeper.Add(backlog);
     }
 
     private void Fail(Cause cause, string reason)
@@ -170,7 +170,7 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
     {
         _askedAt = Stopwatch.GetTimestamp();
         var end = End; // the read says nothing about rows that arrive during it
-        if (await queue.Subscribers.HasAsync(lane.Stream, subscriber))
+        if (await queue.Subscribers.HasAsync(backlog.Stream, subscriber))
             return false;
         Pass(end);
         return true;
@@ -195,7 +195,7 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
                 return true;
 
             isSent = true;
-            await Provider.Orleans.DeliverAsync(To.Grain, To.Id, lane.Stream, [.. batches]);
+            await Provider.Orleans.DeliverAsync(To.Grain, To.Id, backlog.Stream, [.. batches]);
             Provider.Metrics.CountSent(Provider.Name, batches.Count);
             _failure = null;
             return true;
@@ -206,7 +206,7 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
                 queue.Log.Trouble(
                     exception is InvalidDataException ? "load an event" : "find a subscriber's grain",
                     exception,
-                    lane.Stream.StreamId,
+                    backlog.Stream.StreamId,
                     rows[0].Stored.Key
                 );
             Fail(isSent ? CauseOf(exception) : Cause.NotSent, $"{exception.GetType().Name}: {exception.Message}");
@@ -224,7 +224,7 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
         };
 
     private async Task<Subscriber> FindGrainAsync() =>
-        (await Provider.Orleans.Implicit.GetAllSubscriptions(lane.Stream)).Find(each =>
+        (await Provider.Orleans.Implicit.GetAllSubscriptions(backlog.Stream)).Find(each =>
             each.GrainId.Type == subscriber.Grain.Type
         )
             is { } found
@@ -241,7 +241,7 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
         {
             return Provider.Filter is not { } filter
                 || To.IsFilterLost
-                || batch.Stored.Events.Exists(each => filter.ShouldDeliver(lane.Stream, each, To.Filter!));
+                || batch.Stored.Events.Exists(each => filter.ShouldDeliver(backlog.Stream, each, To.Filter!));
         }
         catch (Exception exception)
         {
@@ -285,7 +285,7 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
                 expires ? UnhandledStayFor : null,
                 queue.Ending
             );
-            queue.Log.Skipped(To.Grain, lane.Stream, id, failure.Reason);
+            queue.Log.Skipped(To.Grain, backlog.Stream, id, failure.Reason);
         }
 
         return !await EndsSubscriptionAsync(failure, rows[0].Token) || !await HasLeftAsync();
@@ -297,23 +297,23 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
         var (id, handler) = (GuidId.GetGuidId(To.Id), Provider.FailureHandler);
         if (failure.Cause == Cause.NoClient)
         {
-            await Provider.Orleans.Explicit.UnregisterConsumer(id, lane.Stream);
+            await Provider.Orleans.Explicit.UnregisterConsumer(id, backlog.Stream);
             return true;
         }
 
-        var message = $"An event of the stream {lane.Stream} was skipped. {failure.Reason}";
+        var message = $"An event of the stream {backlog.Stream} was skipped. {failure.Reason}";
         if (failure.Cause == Cause.CallFailed)
             await TellAsync(() =>
                 Provider.Orleans.TellErrorAsync(To.Grain, To.Id, new StreamEventDeliveryFailureException(message))
             );
-        await TellAsync(() => handler.OnDeliveryFailure(id, Provider.Name, lane.Stream, token));
+        await TellAsync(() => handler.OnDeliveryFailure(id, Provider.Name, backlog.Stream, token));
         if (failure.Cause != Cause.CallFailed || !handler.ShouldFaultSubsriptionOnError || subscriber.IsClass)
             return false;
 
         await TellAsync(() =>
             Provider.Orleans.TellErrorAsync(To.Grain, To.Id, new FaultedSubscriptionException(message))
         );
-        return await Provider.Orleans.Explicit.FaultSubscription(lane.Stream, id);
+        return await Provider.Orleans.Explicit.FaultSubscription(backlog.Stream, id);
     }
 
     /// <summary>The list has the event, so a notice may fail.</summary>
