@@ -156,6 +156,7 @@ public sealed class OwnershipTests
 
         Assert.Equal(volumes, late.ConvertAll(DigestOfVolume));
         late.ForEach(node => node.Start());
+        await Task.WhenAll(run.Nodes.Select(node => node.ReadyAsync(Token)));
         await run.FinishAsync(replicas);
     }
 
