@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs.Keyspaces;
+using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
@@ -21,7 +22,7 @@ internal sealed partial class RangeRouter(
     INodes nodes,
     TimeProvider time,
     ILogger<RangeRouter> logger
-) : IRangeCloser
+) : IRangeCloser, IRangeProbe
 {
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(250));
 
@@ -50,6 +51,21 @@ internal sealed partial class RangeRouter(
         TimeSpan timeout,
         CancellationToken cancellationToken
     ) => RunAsync(RequestKind.Read, _ => Leader(range).FindLastCommitAsync(), timeout, cancellationToken);
+
+    public ValueTask<ReadResult> ProbeAsync(
+        Func<CatalogSnapshot, RangeDescriptor?> find,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(
+            RequestKind.Read,
+            view =>
+                find(view) is { } range
+                    ? Leader(range.Id).ReadAsync(new RangeRead(range.Start, Timestamp.Zero, range.Generation))
+                    : new(ReadResult.Failed(RangeFailures.Invalid("there is no such range"))),
+            timeout,
+            cancellationToken
+        );
 
     /// <summary>Runs a read or a step until it succeeds, fails for good, or the time is up.</summary>
     /// <param name="kind">What it may do.</param>

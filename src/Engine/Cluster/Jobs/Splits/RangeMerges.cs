@@ -3,11 +3,9 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
-using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
@@ -22,7 +20,7 @@ internal sealed class RangeMerges(
     INodes nodes,
     ILeaderHost host,
     ICatalog catalog,
-    RangeRouter router,
+    IRangeProbe probe,
     MajorityCheck majorities,
     Elections elections,
     ControlOptions options,
@@ -109,7 +107,11 @@ internal sealed class RangeMerges(
     {
         // The read comes first: it wakes an idle range, and only a replica that is opened shows that it is broken.
         RangeDescriptor? taker = null;
-        var read = await router.RunAsync(RequestKind.Read, ReadTakerAsync, options.ElectionTimeout, stopping);
+        var read = await probe.ProbeAsync(
+            view => taker = MergeRules.FindTaker(view, range), // the next range may be going too
+            options.ElectionTimeout,
+            stopping
+        );
         if (taker is null)
             return null;
         var meta = catalog.Find(RangeId.Meta)!;
@@ -131,12 +133,6 @@ internal sealed class RangeMerges(
             _postponed[waiting] = (time.GetTimestamp(), reason);
             return null;
         }
-
-        // Each attempt looks again, because the next range may be going too.
-        ValueTask<ReadResult> ReadTakerAsync(CatalogSnapshot view) =>
-            (taker = MergeRules.FindTaker(view, range)) is null
-                ? new(ReadResult.Failed(RangeFailures.Invalid($"range {range} stays")))
-                : router.Leader(taker.Id).ReadAsync(new RangeRead(taker.Start, Timestamp.Zero, taker.Generation));
     }
 
     private async Task GiveAwayAsync(RangeId range, RangeSeal seal, CancellationToken stopping)
