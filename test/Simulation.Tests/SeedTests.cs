@@ -117,16 +117,17 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_joins_and_drains_breaks_a_promise()
     {
+        var seeds = Effort.Of(6, 80);
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
-            WithTransactions,
+            seeds,
             new RunOptions { Moves = true, Scenario = Scenario.None },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Progress.Exceeds(WithTransactions * 2, summary.Moves, "steps of moves");
+        Progress.Exceeds(seeds * 2, summary.Moves, "steps of moves");
     }
 
     /// <summary>A refused write has no effect, and followers that stopped applying catch up.</summary>
@@ -214,7 +215,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
-        var seeds = Effort.Of(1, 40);
+        var seeds = Effort.Of(4, 40);
         var violations = new List<string>();
         var summary = Seeds.Run(Effort.FirstSeed, seeds, new RunOptions { Regions = true }, keepsGoing: false, result =>
             violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
