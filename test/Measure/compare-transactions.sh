@@ -9,6 +9,7 @@
 # busy      the same among 20 accounts       named  with TransactionOptions.Claim       lone  delegate, with one task
 # transfer  one round trip among 10 000      contended  among 20
 # tpcb      one round trip with 10 branches, 100 tellers and a history, each in its own table or keyspace
+# CASE:1    that case with one task, such as put:1
 #
 # Prints medians of ROUNDS (3) rounds of SECS (4) seconds with 64 tasks, and what a commit costs all nodes. Before that,
 # all cases and sides take turns for WARM (120) seconds. BASE_PORT (28100), CONFIGURATION (Release), BINARY.
@@ -32,7 +33,7 @@ declare -A port=([graindb]=$base [before]=$((base + 10))) asks answers
 read -ra cases <<<"${*:-get scan put delegate busy named tpcb transfer contended lone}"
 read -ra sides <<<"${SIDES:-postgres graindb spread}"
 usage() { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2 && exit 2; }
-for each in "${cases[@]}"; do [ -n "${work[$each]:-}" ] || usage; done
+for each in "${cases[@]}"; do [ -n "${work[${each%:1}]:-}" ] || usage; done
 for side in "${sides[@]}"; do [ -n "${servers[$side]:-}" ] || usage; done
 [[ -n ${BEFORE:-} || ! ${sides[*]} =~ before|old|mixed ]] || usage
 # shellcheck source=test/Measure/compare/peers.sh
@@ -124,15 +125,15 @@ counts() { # servers: HTTP requests, records, flushes, messages and KB of all no
 }
 
 # The old client names no keys, and two clients cannot check each other's deposits.
-can_run() { [[ ! $2/$1 =~ named/(before|old-client|mixed)|tpcb/mixed ]]; } # side case
+can_run() { [[ ! ${2%:1}/$1 =~ named/(before|old-client|mixed)|tpcb/mixed ]]; } # side case
 
 # A lone task takes other paths than bundles do, so it must also warm them up alone.
-tasks_of() { if [ "$1" = lone ]; then echo 1; else echo 64; fi; } # case
+tasks_of() { if [[ $1 == lone || $1 == *:1 ]]; then echo 1; else echo 64; fi; } # case
 
 measure() { # side case seconds
     local first line
     first=$(counts "${servers[$1]}")
-    line=$(load "$1" "${work[$2]}" "$(tasks_of "$2")" "$3")
+    line=$(load "$1" "${work[${2%:1}]}" "$(tasks_of "$2")" "$3")
     echo "$line $first $(counts "${servers[$1]}")" | awk '{
         printf "%s %s %s %s", $2, $3, $4, $5
         for (i = 6; i <= 10; i++) printf " %s", (NF > 5 ? sprintf("%.1f", ($(i + 5) - $i) / $1) : "-")
@@ -161,12 +162,12 @@ for ((warm = SECONDS + ${WARM:-120}; SECONDS < warm; )); do
         for side in "${sides[@]}"; do
             seconds=5
             [ "$side" != postgres ] || seconds=1
-            ! can_run "$side" "$each" || load "$side" "${work[$each]}" "$(tasks_of "$each")" $seconds
+            ! can_run "$side" "$each" || load "$side" "${work[${each%:1}]}" "$(tasks_of "$each")" $seconds
         done
     done
 done >/dev/null
 
-row() { printf '%-10s %-11s %8s %10s %7s %7s %5s %8s %7s %7s %8s %6s\n' "$@"; }
+row() { printf '%-11s %-11s %8s %10s %7s %7s %5s %8s %7s %7s %8s %6s\n' "$@"; }
 echo "$(nproc) cores, medians of ${ROUNDS:=3} rounds of ${SECS:=4} s"
 row case side "a second" this/first "p99 ms" slowest runs requests records flushes messages KB
 for each in "${cases[@]}"; do
