@@ -26,7 +26,7 @@ public sealed class BrokenIdempotencyTests
     {
         const string Error = nameof(IdempotencyFaults.ForgetOldest);
         using var made = DeliberateErrors.Make(typeof(IdempotencyFaults), Error);
-        SeedSearch.Notices(Error, knownSeed: 5, seed =>
+        SeedSearch.Notices(Error, knownSeed: 15, seed =>
             EventualRun.One(seed, EventualScenario.None, ConflictPolicy.Counter, Core.Trace.None).Violations.Count > 0
         );
     }
