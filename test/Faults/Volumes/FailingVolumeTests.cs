@@ -54,8 +54,9 @@ public sealed class FailingVolumeTests
             Outage,
             disk =>
             {
+                // The newest rule must strike. A node looks for its mark first, and then writes to no open file.
+                disk.Fail("(?!getattr).*", "^/node");
                 disk.Fail("getattr", "^/node", errnoOfPaths);
-                disk.Fail(FaultyDisk.Any, "^/node");
             },
             Heal
         );
