@@ -41,6 +41,22 @@ public sealed class OneRequestTransaction
         _request = request;
     }
 
+    /// <summary>What the attempts that read from a snapshot have met so far. It only moves forward.</summary>
+    private enum Rivalry
+    {
+        /// <summary>No such attempt has failed.</summary>
+        None,
+
+        /// <summary>One has failed. Further ones claim the keys that they write, and so wait in their queue.</summary>
+        LostAttempt,
+
+        /// <summary>
+        /// One has lost its snapshot. Among busy keys a snapshot that moves is lost every time, and a failed check
+        /// would get no answer. So further ones also settle their snapshot first.
+        /// </summary>
+        LostSnapshot,
+    }
+
     /// <summary>Returns why the request is invalid; null if it is valid.</summary>
     public static Failure? Validate(TransactRequest request, CoordinatorContext context)
     {
@@ -80,8 +96,9 @@ public sealed class OneRequestTransaction
         var budget = _context.Budget(timeout);
         var began = _context.Clock.Now();
         HashSet<TransactionId>? used = null;
-        var (needsSnapshot, hasLost, hasLostSnapshot) = (false, false, false);
-        for (var failed = 1; ; failed++)
+        var rivalry = Rivalry.None;
+        var rangesMayEvaluate = true;
+        for (var attempt = 1; ; attempt++)
         {
             // Each attempt needs a new id, because the previous one is decided. But it keeps the age of the first
             // attempt, so that it does not lose against others forever. An owner may leave only 16 random bits.
@@ -90,36 +107,28 @@ public sealed class OneRequestTransaction
             {
                 transaction = _context.NewId(began, _request.Owner);
             } while (_request.Owner is not null && !(used ??= []).Add(transaction));
-            var evaluating =
-                !needsSnapshot
+
+            TransactResult result;
+            if (
+                rangesMayEvaluate
                 && EvaluatedCommit.TryBegin(_context, _request, transaction, budget, cancellationToken, out var begun)
-                    ? begun
-                    : null;
+            )
+            {
+                result = await begun.WaitAsync(cancellationToken);
+                rangesMayEvaluate = budget.IsOver || !OnlySnapshotTells(result.Failure);
+                if (!rangesMayEvaluate)
+                    continue;
+            }
+            else
+            {
+                result = await QueueAsync(transaction, rivalry, attempt, budget, cancellationToken);
+                rangesMayEvaluate = true; // because a snapshot conflicts with every write to a busy key
+                if (rivalry == Rivalry.None)
+                    rivalry = Rivalry.LostAttempt;
+            }
 
-            // Among busy keys a snapshot that moves is lost every time, and a failed check would get no answer.
-            var settles =
-                _request.Writes.Count > 0
-                    ? hasLostSnapshot
-                    : failed > AttemptsWithoutClocks || !_context.AreClocksRemote();
-            var result = await (
-                evaluating?.WaitAsync(cancellationToken)
-                ?? QueueAsync(transaction, hasLost, settles, budget, cancellationToken)
-            );
-
-            // A check that fails goes before a refusal of the writes, and only a snapshot can tell. After that
-            // attempt the ranges evaluate again, because a snapshot conflicts with every write to a busy key.
-            needsSnapshot =
-                evaluating is not null
-                && !budget.IsOver
-                && result.Failure is { Outcome: Outcome.NotApplied } refusal
-                && (
-                    refusal.Conflict == ConflictReason.Condition
-                    || (refusal.Code is ErrorCode.MemoryFull or ErrorCode.Overloaded && _request.Checks.Count > 0)
-                );
-            if (needsSnapshot)
-                continue;
-            hasLost |= evaluating is null;
-            hasLostSnapshot |= result.Failure is { Conflict: ConflictReason.Snapshot };
+            if (result.Failure is { Conflict: ConflictReason.Snapshot })
+                rivalry = Rivalry.LostSnapshot;
             result = await IdempotencyLookup.PreferOriginalAsync(_context, _request, result, budget, cancellationToken);
             if (
                 result.Failure
@@ -129,22 +138,35 @@ public sealed class OneRequestTransaction
                 }
             )
                 return result;
-            if (!await budget.TryPauseAsync(Pauses.After(failed, _context.Jitter()), cancellationToken))
+            if (!await budget.TryPauseAsync(Pauses.After(attempt, _context.Jitter()), cancellationToken))
                 return result;
         }
     }
 
-    /// <summary>Claims the written keys for an attempt with a snapshot, if such an attempt has lost before.</summary>
+    /// <summary>A check that fails goes before a refusal of the writes, and only a snapshot can tell.</summary>
+    private bool OnlySnapshotTells(Failure? refusal) =>
+        refusal is { Outcome: Outcome.NotApplied }
+        && (
+            refusal.Conflict == ConflictReason.Condition
+            || (refusal.Code is ErrorCode.MemoryFull or ErrorCode.Overloaded && _request.Checks.Count > 0)
+        );
+
+    /// <summary>Makes an attempt with a snapshot, after the precautions that its rivals call for.</summary>
     private async Task<TransactResult> QueueAsync(
         TransactionId id,
-        bool hasLost,
-        bool settles,
+        Rivalry rivalry,
+        int attempt,
         TimeBudget budget,
         CancellationToken cancellationToken
     )
     {
+        var settles =
+            _request.Writes.Count > 0
+                ? rivalry == Rivalry.LostSnapshot
+                : attempt > AttemptsWithoutClocks || !_context.AreClocksRemote();
         var written = _request.Writes.Select(write => (new ConflictKey(write.Keyspace, write.Write.Key), false));
-        using var claim = hasLost ? await Claim.TakeAsync(_context, written, budget, cancellationToken) : null;
+        using var claim =
+            rivalry == Rivalry.None ? null : await Claim.TakeAsync(_context, written, budget, cancellationToken);
         return await AttemptAsync(id, settles, budget, cancellationToken);
     }
 
