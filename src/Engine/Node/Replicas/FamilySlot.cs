@@ -38,7 +38,7 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
     /// <summary>Why the replica is broken; null when it is not.</summary>
     public Failure? Broken =>
         life.BrokenReason is not { } reason ? null
-        : reason == OutOfMemory.Reason ? OutOfMemory.Refusal(range, node)
+        : life.IsOutOfMemory ? OutOfMemory.Refusal(range, node)
         : life.HasDiskFailed
             ? Failure.NotApplied(ErrorCode.Unavailable, $"node {node} opens range {range} again: {reason}")
         : Failure.NotApplied(ErrorCode.Corruption, $"range {range} is broken on node {node}: {reason}");

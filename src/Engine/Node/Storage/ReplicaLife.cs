@@ -29,6 +29,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     private volatile string? _problem;
     private volatile Remedy _remedy;
     private volatile bool _hasDiskFailed;
+    private volatile bool _isOutOfMemory;
     private volatile bool _lacksFiles;
     private long? _reopenedAt;
     private long? _rebuiltAt;
@@ -61,6 +62,9 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
 
     /// <summary>Whether it is broken by a failed call on a file, and no opening has found damage since.</summary>
     internal bool HasDiskFailed => _brokenReason is not null && _hasDiskFailed;
+
+    /// <summary>Whether it is broken because an allocation failed, which says nothing about its files.</summary>
+    internal bool IsOutOfMemory => _brokenReason is not null && _isOutOfMemory;
 
     /// <summary>What last kept it from being used; null when nothing did since it was opened.</summary>
     public string? Problem => _problem;
@@ -145,13 +149,14 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
             (_remedy, _hasDiskFailed) = (remedy, hasDiskFailed);
         if (_brokenReason is not null)
             return;
+        _isOutOfMemory = news == LifeNews.OutOfMemory;
         _brokenReason = reason;
         Tell(news, reason);
     }
 
     private bool FindsDamage(Action open)
     {
-        var brokenBefore = _brokenReason;
+        var (brokenBefore, wasOutOfMemory) = (_brokenReason, _isOutOfMemory);
         _brokenReason = null; // it may break again while it is being opened
         try
         {
@@ -169,7 +174,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
         catch (Exception exception)
             when (exception is IOException || !(votes || exception is WalCorruptionException or InvalidDataException))
         {
-            _brokenReason = brokenBefore; // the next attempt may find nothing wrong
+            (_isOutOfMemory, _brokenReason) = (wasOutOfMemory, brokenBefore); // the next attempt may find nothing wrong
             if (exception is WalIOException { IsInUse: false } && !Descriptors.IsLack(exception))
                 _unmendedReason = exception.Message;
             Tell(LifeNews.NotOpened, exception);
