@@ -106,7 +106,7 @@ public static class GrainDbNode
         services.AddSingleton<IRegions, RegionViews>();
         services.AddPart<RegionInstruments>();
         services.AddPart<RoleActivations>();
-        services.AddPart<DueSplits>();
+        services.AddJob<DueSplits>();
         services.AddPart<NodeInstruments>();
         services.AddPart<DescriptorWatch>();
         services.AddPart<MemoryWatch>();

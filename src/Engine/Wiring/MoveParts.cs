@@ -58,7 +58,7 @@ internal sealed class MoveParts
             time,
             host.Log<RangeMerges>()
         );
-        var missingSplits = new MissingSplits(leaders, Splits, time, host.Log<RangeSplits>());
+        var missingSplits = new MissingSplits(leaders, Splits, nodes, host.Log<RangeSplits>());
         var balancing = new BalancerOptions(host.Settings.BalanceAfter);
         Jobs =
         [

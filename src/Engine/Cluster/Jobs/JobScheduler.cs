@@ -12,7 +12,7 @@ internal sealed class JobScheduler(IJob job, INodes nodes, ICatalog catalog, Con
     private readonly Lock _gate = new();
     private readonly Queue<JobStep> _waiting = new();
     private readonly HashSet<object> _running = [];
-    private readonly Dictionary<object, (string Reason, long At)> _failed = [];
+    private readonly Dictionary<object, (string Reason, long At, TimeSpan? Pause)> _failed = [];
     private readonly List<Task> _workers = [];
     private int _failures;
 
@@ -42,17 +42,24 @@ internal sealed class JobScheduler(IJob job, INodes nodes, ICatalog catalog, Con
     /// <summary>A step that still waits keeps its place, so that slow ones do not starve it.</summary>
     private void Queue(List<JobStep> due)
     {
+        // A step's own pause also holds if the job omits it for a while, as it may while the failure is cleaned up.
         foreach (var subject in _failed.Keys.Except(due.Select(step => step.Subject)))
-            _failed.Remove(subject);
+        {
+            if (_failed[subject].Pause is null || !IsPausing(subject))
+                _failed.Remove(subject);
+        }
+
         var places = _waiting.Index().ToDictionary(each => each.Item.Subject, each => each.Index);
         _waiting.Clear();
         foreach (var step in due.Where(MayBegin).OrderBy(step => places.GetValueOrDefault(step.Subject, int.MaxValue)))
             _waiting.Enqueue(step);
     }
 
-    private bool MayBegin(JobStep step) =>
-        !_running.Contains(step.Subject)
-        && (!_failed.TryGetValue(step.Subject, out var last) || time.GetElapsedTime(last.At) >= options.ActionPause);
+    private bool MayBegin(JobStep step) => !_running.Contains(step.Subject) && !IsPausing(step.Subject);
+
+    private bool IsPausing(object subject) =>
+        _failed.TryGetValue(subject, out var last)
+        && time.GetElapsedTime(last.At) < (last.Pause ?? options.ActionPause);
 
     private async Task WorkAsync(CancellationToken stopping)
     {
@@ -85,7 +92,7 @@ internal sealed class JobScheduler(IJob job, INodes nodes, ICatalog catalog, Con
             _failed.Remove(step.Subject, out var last);
             if (reason is null)
                 return;
-            _failed[step.Subject] = (reason, time.GetTimestamp());
+            _failed[step.Subject] = (reason, time.GetTimestamp(), step.PauseAfterFailure);
             Interlocked.Increment(ref _failures);
             if (reason != last.Reason)
                 step.LogFailure(reason);

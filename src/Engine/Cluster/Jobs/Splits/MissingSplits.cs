@@ -1,9 +1,7 @@
-using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.State;
-using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Jobs.Splits;
@@ -12,18 +10,9 @@ namespace GrainDb.Engine.Jobs.Splits;
 /// Splits the ranges that are led here at the split keys inside them. Such a key is new, or it was named while the
 /// range before it was already being sealed. The balancer wakes the ranges that are idle.
 /// </summary>
-internal sealed class MissingSplits(
-    ILeaderHost host,
-    RangeSplits splits,
-    TimeProvider time,
-    ILogger<RangeSplits> logger
-) : IJob
+internal sealed class MissingSplits(ILeaderHost host, RangeSplits splits, INodes nodes, ILogger<RangeSplits> logger)
+    : IJob
 {
-    /// <summary>An attempt that fails may have written the catalog twice.</summary>
-    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(30);
-
-    private readonly ConcurrentDictionary<RangeId, long> _failedAt = new();
-
     public RunsOn RunsOn => RunsOn.EachNode;
 
     public TimeSpan Interval => TimeSpan.FromSeconds(1);
@@ -33,18 +22,13 @@ internal sealed class MissingSplits(
 
     public IEnumerable<JobStep> Next(CatalogSnapshot snapshot)
     {
-        foreach (var over in _failedAt.Where(each => time.GetElapsedTime(each.Value) >= PauseAfterFailure))
-            _failedAt.TryRemove(over);
         foreach (var leader in host.IsLeaving || MergingFaults.LeaveSplitKeys ? [] : host.Leaders)
         {
             var range = leader.Range;
             if (
                 snapshot.FindActive(leader.Descriptor.Keyspace) is not { } map
                 || map.MissingBounds[range].ToList() is not [_, ..] keys
-                || _failedAt.ContainsKey(range)
-                || snapshot.FindSplit(range) is not null
-                || snapshot.FindSplitInto(range) is not null
-                || snapshot.FindMove(range) is { IsReached: false }
+                || RangeSplits.IsBusyChanging(snapshot, range)
             )
                 continue;
 
@@ -53,7 +37,13 @@ internal sealed class MissingSplits(
                 range,
                 stopping => SplitAsync(leader, keys[keys.Count / 2], stopping),
                 why => RangeSplitsLog.NotSplit(logger, range, why)
-            );
+            )
+            {
+                // While a voter is down, an attempt costs nothing.
+                PauseAfterFailure = Array.TrueForAll(leader.Configuration.Voters, voter => nodes.IsUp(voter.Node))
+                    ? RangeSplits.PauseAfterFailure
+                    : null,
+            };
         }
     }
 
@@ -61,15 +51,7 @@ internal sealed class MissingSplits(
     {
         // The split checks both again, but only after it has written the catalog. This one asks no other node.
         splits.RequireUp(leader.Configuration.Voters);
-        try
-        {
-            await splits.RequireRoomInCatalogAsync(stopping);
-            await splits.SplitAsync(leader, key, stopping);
-        }
-        catch
-        {
-            _failedAt[leader.Range] = time.GetTimestamp();
-            throw;
-        }
+        await splits.RequireRoomInCatalogAsync(stopping);
+        await splits.SplitAsync(leader, key, stopping);
     }
 }

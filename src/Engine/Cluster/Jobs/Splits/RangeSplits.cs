@@ -35,6 +35,9 @@ internal sealed class RangeSplits(
     ILogger<RangeSplits> logger
 ) : ILeaderJob
 {
+    /// <summary>For splits that nobody waits for. An attempt that fails may have written the catalog twice.</summary>
+    public static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(30);
+
     /// <summary>How long all voters may take to have everything before the leader logs the split.</summary>
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
 
@@ -94,6 +97,12 @@ internal sealed class RangeSplits(
     /// <summary>Where a range of sagas may be split, so that more nodes run them; none for any other range.</summary>
     public static byte[][] SagaCuts(RangeDescriptor range) =>
         SystemKeyspaces.HasSagas(range.Keyspace) ? SagaKeys.CutsInside(range) : [];
+
+    /// <summary>Whether a split or a move of the range must end before it can be split.</summary>
+    public static bool IsBusyChanging(CatalogSnapshot snapshot, RangeId range) =>
+        snapshot.FindSplit(range) is not null
+        || snapshot.FindSplitInto(range) is not null
+        || snapshot.FindMove(range) is { IsReached: false };
 
     public JobStep? Next(RangeLeader leader)
     {
