@@ -43,7 +43,7 @@ public sealed class GrainDbException : Exception
     /// After <c>PutManyAsync</c>: how many rows from the first are certainly stored. If any are, the outcome is
     /// not <c>NotApplied</c>. Zero after other methods.
     /// </summary>
-    public long Stored { get; internal set; }
+    public long Stored { get; private set; }
 
     /// <summary>
     /// The keys that the error is about, at most 100; none if it is about something else. The message names the first
@@ -52,4 +52,15 @@ public sealed class GrainDbException : Exception
     public IReadOnlyList<QualifiedKey> Keys => Failure.Keys;
 
     internal Failure Failure { get; }
+
+    /// <summary>
+    /// Notes <see cref="Stored"/>. If only the last batch had no effect, returns the exception to throw instead.
+    /// </summary>
+    internal GrainDbException? AfterStored(long rows)
+    {
+        Stored = rows;
+        return rows > 0 && Outcome == Outcome.NotApplied
+            ? new(Failure with { Outcome = Outcome.Unknown }, this) { Stored = rows }
+            : null;
+    }
 }

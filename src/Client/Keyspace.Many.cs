@@ -50,37 +50,23 @@ public sealed partial class Keyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(rows);
-        var batch = new RowBatch<Key, Blob>();
-        long stored = 0;
-        try
-        {
-            await foreach (var (key, value) in rows.WithCancellation(cancellationToken))
+        return await RowBatch<Key, Blob>.StoreAllAsync(
+            rows.Select(row =>
             {
-                var blob = Format.Write(key, value);
-                var bytes = key.Bytes.Length + blob.Bytes.Length;
-                if (batch.IsFullFor(bytes))
-                    stored += await StoreAsync(batch, ttl, cancellationToken);
                 // The source may use its buffers again for the next row.
-                batch.Add(new Key(key.Bytes.ToArray()), blob with { Bytes = blob.Bytes.ToArray() }, bytes);
-            }
-
-            return batch.Count == 0 ? stored : stored + await StoreAsync(batch, ttl, cancellationToken);
-        }
-        catch (GrainDbException refused) when (stored > 0 && refused.Outcome == Outcome.NotApplied)
-        {
-            // Only the last batch had no effect.
-            throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown }, refused)
+                var (key, blob) = (new Key(row.Key.Bytes.ToArray()), Format.Write(row.Key, row.Value));
+                return (key, blob with { Bytes = blob.Bytes.ToArray() }, key.Bytes.Length + blob.Bytes.Length);
+            }),
+            batch =>
             {
-                Stored = stored,
-                Data = { [nameof(GrainDbException.Stored)] = stored },
-            };
-        }
-        catch (Exception exception)
-        {
-            exception.Data[nameof(GrainDbException.Stored)] = stored;
-            (exception as GrainDbException)?.Stored = stored;
-            throw;
-        }
+                var request = new TransactionRequest();
+                foreach (var (key, blob) in batch)
+                    request.PutBytes(this, key, blob, ttl);
+                return request.SendAsync(_transport, cancellationToken);
+            },
+            (failure, stored) => (failure as GrainDbException)?.AfterStored(stored),
+            cancellationToken
+        );
     }
 
     /// <inheritdoc cref="PutManyAsync(IAsyncEnumerable{ValueTuple{Key, T}}, TimeSpan?, CancellationToken)"/>
@@ -208,16 +194,5 @@ public sealed partial class Keyspace<T>
     {
         var call = Read(Call.WithCursor($"/v1/kv/{UrlPath.Segment(Name)}{query}", cursor)).Named("scan", Name);
         return (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.ScanPage);
-    }
-
-    /// <returns>The number of rows that the batch had.</returns>
-    private async Task<int> StoreAsync(RowBatch<Key, Blob> batch, TimeSpan? ttl, CancellationToken cancellationToken)
-    {
-        var (request, count) = (new TransactionRequest(), batch.Count);
-        foreach (var (key, blob) in batch.Rows)
-            request.PutBytes(this, key, blob, ttl);
-        await request.SendAsync(_transport, cancellationToken);
-        batch.Clear();
-        return count;
     }
 }

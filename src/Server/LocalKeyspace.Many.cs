@@ -43,36 +43,17 @@ public sealed partial class LocalKeyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(rows);
-        var batch = new RowBatch<string, KeyWrite>();
-        long stored = 0;
-        try
-        {
-            await foreach (var (key, value) in rows.WithCancellation(cancellationToken))
+        return await RowBatch<string, TransactWrite>.StoreAllAsync(
+            rows.Select(row =>
             {
-                var write = Format.Put(key, value, ttl);
-                var bytes = write.Key.Length + write.Value.Length;
-                if (batch.IsFullFor(bytes))
-                    stored += await StoreAsync(batch, cancellationToken);
-                batch.Add(key, write, bytes);
-            }
-
-            return batch.Count == 0 ? stored : stored + await StoreAsync(batch, cancellationToken);
-        }
-        catch (GrainDbException refused) when (stored > 0 && refused.Failure.Outcome == Outcome.NotApplied)
-        {
-            // Only the last batch had no effect.
-            throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown })
-            {
-                Stored = stored,
-                Data = { [nameof(GrainDbException.Stored)] = stored },
-            };
-        }
-        catch (Exception exception)
-        {
-            exception.Data[nameof(GrainDbException.Stored)] = stored;
-            (exception as GrainDbException)?.Stored = stored;
-            throw;
-        }
+                var put = Format.Put(row.Key, row.Value, ttl);
+                var write = new TransactWrite(Name, put, Increment: null) { Lease = LeaseId };
+                return (row.Key, write, put.Key.Length + put.Value.Length);
+            }),
+            batch => TransactAsync(new() { Writes = [.. batch.Values] }, cancellationToken),
+            (failure, stored) => (failure as GrainDbException)?.AfterStored(stored),
+            cancellationToken
+        );
     }
 
     /// <inheritdoc cref="PutManyAsync(IAsyncEnumerable{ValueTuple{string, T}}, TimeSpan?, CancellationToken)"/>
@@ -240,17 +221,5 @@ public sealed partial class LocalKeyspace<T>
                 _ => result,
             }
         );
-    }
-
-    private async Task<int> StoreAsync(RowBatch<string, KeyWrite> batch, CancellationToken cancellationToken)
-    {
-        var count = batch.Count;
-        var writes = batch.Rows.Values.Select(write => new TransactWrite(Name, write, Increment: null)
-        {
-            Lease = LeaseId,
-        });
-        await TransactAsync(new() { Writes = [.. writes] }, cancellationToken);
-        batch.Clear();
-        return count;
     }
 }

@@ -32,6 +32,49 @@ internal sealed class RowBatch<TKey, TRow>
         _rows[key] = row;
     }
 
+    /// <summary>The work of <c>PutManyAsync</c>: stores rows in batches, and returns their number.</summary>
+    /// <param name="rows">Each with the bytes of its key and value.</param>
+    /// <param name="store">Writes one batch in a transaction.</param>
+    /// <param name="asPartial">
+    /// Returns the exception for a failure after so many rows were stored; null if it stays as it is.
+    /// </param>
+    public static async Task<long> StoreAllAsync(
+        IAsyncEnumerable<(TKey Key, TRow Row, int Bytes)> rows,
+        Func<IReadOnlyDictionary<TKey, TRow>, Task> store,
+        Func<Exception, long, Exception?> asPartial,
+        CancellationToken cancellationToken
+    )
+    {
+        var batch = new RowBatch<TKey, TRow>();
+        long stored = 0;
+        try
+        {
+            await foreach (var (key, row, bytes) in rows.WithCancellation(cancellationToken))
+            {
+                if (batch.IsFullFor(bytes))
+                {
+                    await store(batch.Rows);
+                    stored += batch.Count;
+                    batch.Clear();
+                }
+
+                batch.Add(key, row, bytes);
+            }
+
+            if (batch.Count > 0)
+                await store(batch.Rows);
+            return stored + batch.Count;
+        }
+        catch (Exception exception)
+        {
+            var partial = asPartial(exception, stored);
+            (partial ?? exception).Data["Stored"] = stored;
+            if (partial is null)
+                throw;
+            throw partial;
+        }
+    }
+
     public void Clear()
     {
         (Count, _bytes) = (0, 0);

@@ -38,6 +38,17 @@ public sealed class GrainDbException : Exception
     /// <summary>The keys that the error is about; none if it is about something else.</summary>
     public IReadOnlyList<ConflictKey> Keys => [.. KeysOf(Failure)];
 
+    /// <summary>
+    /// Notes <see cref="Stored"/>. If only the last batch had no effect, returns the exception to throw instead.
+    /// </summary>
+    internal GrainDbException? AfterStored(long rows)
+    {
+        Stored = rows;
+        return rows > 0 && Outcome == Outcome.NotApplied
+            ? new(Failure with { Outcome = Outcome.Unknown }) { Stored = rows }
+            : null;
+    }
+
     internal static string NameOf(ErrorCode code) =>
         JsonNamingPolicy
             .SnakeCaseLower.ConvertName(code.ToString())
