@@ -36,7 +36,25 @@ internal sealed record SagaCall(
     public bool SendsOutput { get; init; }
 
     /// <summary>What an external service recognizes all attempts by.</summary>
-    public string IdempotencyKey => $"{Saga}/{Step}/{(IsUndo ? "undo" : "do")}";
+    public string IdempotencyKey =>
+        $"{Saga}/{(SagaFaults.NewKeyPerAttempt ? $"{Step}#{Attempt}" : Step)}/{(IsUndo ? "undo" : "do")}";
+
+    public static SagaCall Of(SagaState saga, SagaStepState step, bool isUndo, int attempt) =>
+        new(
+            saga.Id,
+            step.Step.Name,
+            isUndo ? step.Step.Compensation ?? step.Step.Action : step.Step.Action,
+            isUndo,
+            step.Input,
+            attempt,
+            step.Step.Timeout
+        )
+        {
+            StartedAt = saga.StartedAt,
+            Undoes = isUndo ? step.Step.Action : null,
+            Output = isUndo ? step.Output : default,
+            SendsOutput = saga.SendsOutputs,
+        };
 
     /// <summary>
     /// The answer of a node that cannot make this call. During a deployment other nodes can, and soon this one.

@@ -16,11 +16,11 @@ internal static class SagaFaults
         GuessAppended = new(),
         // A withdrawn request is reported as certainly without effect, although its append may still succeed.
         ForgetSent = new(),
-        // The host uses a new key for every attempt.
+        // Every attempt of a call has another idempotency key.
         NewKeyPerAttempt = new(),
         // The log appends without its condition, so two activations can both append.
         AppendAnyway = new(),
-        // The host does not settle a step at its service.
+        // An operator's decision settles no step at its service.
         SettleNothing = new(),
         // Compensation skips steps that a person skipped.
         ForgetSkipped = new();

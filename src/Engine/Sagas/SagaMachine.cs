@@ -84,6 +84,32 @@ public static class SagaMachine
         };
     }
 
+    /// <summary>
+    /// The steps that an operator's decision settles, each with the direction of the call that must have no effect from
+    /// now on. <c>close</c> settles every step whose outcome is open, <c>skip</c> and <c>markUndone</c> their target.
+    /// Empty if the saga would refuse the decision.
+    /// </summary>
+    internal static IReadOnlyList<(SagaStepState Step, bool IsUndo)> ToSettle(
+        SagaState state,
+        SagaOperatorAction action,
+        string? target
+    )
+    {
+        if (SagaFaults.SettleNothing || WhyNot(state, action, target) is not null)
+            return [];
+        return
+        [
+            .. state
+                .Steps.Where(step =>
+                    action == SagaOperatorAction.Close
+                        ? step.Status is SagaStepStatus.Scheduled or SagaStepStatus.Undoing
+                            || step is { Status: SagaStepStatus.Rejected, IsRefusalOpen: true }
+                        : step.Step.Name == target
+                )
+                .Select(step => (step, step.Status == SagaStepStatus.Undoing)),
+        ];
+    }
+
     /// <summary>Returns why a person cannot do this action now; null if it is possible.</summary>
     public static Failure? WhyNot(SagaState state, SagaOperatorAction action, string? step)
     {

@@ -33,7 +33,7 @@ internal sealed class SagaCalls(
         var action = call.IsUndo ? step.Compensation! : step.Action;
         using var activity = Begin(state, call, action);
         var started = time.GetTimestamp();
-        var request = ToCall(state, call.Step, call.IsUndo, call.Attempt);
+        var request = SagaCall.Of(state, call.Step, call.IsUndo, call.Attempt);
         var result = services.Find(step.Service) is { } service
             ? await CallAsync(service, request, stopping)
             : request.MissingOn(node.Name, step.Service);
@@ -91,7 +91,7 @@ internal sealed class SagaCalls(
         try
         {
             // A service that this node lacks is not built in, and other nodes may still call it.
-            var call = ToCall(state, step, isUndo, step.Failed + 1);
+            var call = SagaCall.Of(state, step, isUndo, step.Failed + 1);
             var settling = services.Find(step.Step.Service) is { } service
                 ? service.SettleAsync(call, isDone, output, ending.Token)
                 : records.SettleAsync(call, isDone, output, ending.Token);
@@ -107,23 +107,6 @@ internal sealed class SagaCalls(
             return exception.WithCauses();
         }
     }
-
-    private static SagaCall ToCall(SagaState saga, SagaStepState step, bool isUndo, int attempt) =>
-        new(
-            saga.Id,
-            step.Step.Name,
-            isUndo ? step.Step.Compensation ?? step.Step.Action : step.Step.Action,
-            isUndo,
-            step.Input,
-            attempt,
-            step.Step.Timeout
-        )
-        {
-            StartedAt = saga.StartedAt,
-            Undoes = isUndo ? step.Step.Action : null,
-            Output = isUndo ? step.Output : default,
-            SendsOutput = saga.SendsOutputs,
-        };
 
     private static Activity? Begin(SagaState state, SagaAction.Call call, string action)
     {

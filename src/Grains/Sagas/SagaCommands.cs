@@ -29,30 +29,11 @@ internal static class SagaCommands
             ),
         };
 
-    /// <summary>
-    /// The steps that a command settles, each with the direction of the call that must have no effect from now on.
-    /// <c>close</c> settles every step whose outcome is open, other commands settle their target. Empty if the saga
-    /// would refuse the command.
-    /// </summary>
-    public static IReadOnlyList<(SagaStepState Step, bool IsUndo)> ToSettle(SagaCommand command, SagaState state)
-    {
-        if (
-            command.Kind is not (SagaCommandKind.Skip or SagaCommandKind.MarkUndone or SagaCommandKind.Close)
-            || SagaMachine.WhyNot(state, ActionOf(command.Kind), command.Target) is not null
-        )
-            return [];
-        return
-        [
-            .. state
-                .Steps.Where(step =>
-                    command.Kind == SagaCommandKind.Close
-                        ? step.Status is SagaStepStatus.Scheduled or SagaStepStatus.Undoing
-                            || step is { Status: SagaStepStatus.Rejected, IsRefusalOpen: true }
-                        : step.Step.Name == command.Target
-                )
-                .Select(step => (step, step.Status == SagaStepStatus.Undoing)),
-        ];
-    }
+    /// <inheritdoc cref="SagaMachine.ToSettle"/>
+    public static IReadOnlyList<(SagaStepState Step, bool IsUndo)> ToSettle(SagaCommand command, SagaState state) =>
+        command.Kind is SagaCommandKind.Skip or SagaCommandKind.MarkUndone or SagaCommandKind.Close
+            ? SagaMachine.ToSettle(state, ActionOf(command.Kind), command.Target)
+            : [];
 
     private static SagaOperatorAction ActionOf(SagaCommandKind kind) =>
         kind switch

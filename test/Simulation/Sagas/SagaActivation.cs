@@ -158,8 +158,10 @@ internal sealed class SagaActivation
             _world.Fail($"{step}{(call.IsUndo ? "/undo" : "")} is called and its schedule is not in the log");
         if (_driver.IsDisplaced || State?.UpdatedAt < _failedOverAt)
             _world.Fail($"{step} is called by a displaced activation, or by a state from before a failover");
+        if (State is not { } state)
+            return; // the run has failed above
         var isAnswered = false;
-        _services.Send(call, result => Answer(result));
+        _services.Send(SagaCall.Of(state, call.Step, call.IsUndo, call.Attempt), call.Step.Step.Kind, Answer);
         _world.Schedule(call.Step.Step.Timeout, null, () =>
             Answer(new SagaCallResult(SagaCallStatus.Unknown, default, "no answer in time"))
         );
@@ -173,7 +175,7 @@ internal sealed class SagaActivation
         }
     }
 
-    /// <summary>What a person says, told to the service first.</summary>
+    /// <summary>An operator's decision, which the step's service records before the saga does.</summary>
     public void Settle(SagaOperatorAction action, string step, Action<SagaVerdict?> done)
     {
         if (State is not { } state || SagaMachine.WhyNot(state, action, step) is { } _)
@@ -182,7 +184,10 @@ internal sealed class SagaActivation
             return;
         }
 
-        _services.Settle(step, isDone: action == SagaOperatorAction.Skip);
+        var isDone = action == SagaOperatorAction.Skip;
+        _services.NoteDecision(step, isDone);
+        foreach (var (settled, isUndo) in SagaMachine.ToSettle(state, action, step))
+            _services.Settle(SagaCall.Of(state, settled, isUndo, settled.Failed + 1), isDone);
         Propose(
             finished => SagaProposal.Operator(action, step, "person", "because", default, null, finished),
             TimeSpan.FromSeconds(1),

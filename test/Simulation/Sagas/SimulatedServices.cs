@@ -26,11 +26,11 @@ internal sealed class SimulatedServices(World world, SagaProfile profile)
     public int EffectsOf(string step) => _balance.GetValueOrDefault(step);
 
     /// <summary>Sends a call; the answer comes, if it comes, by <paramref name="answer"/>.</summary>
-    public void Send(SagaAction.Call call, Action<SagaCallResult> answer)
+    public void Send(SagaCall call, SagaStepKind kind, Action<SagaCallResult> answer)
     {
         var copies = !IsCalm && _random.Next(10) == 0 ? 2 : 1;
         for (var copy = 0; copy < copies; copy++)
-            world.Schedule(Delay(), null, () => Arrive(call, answer));
+            world.Schedule(Delay(), null, () => Arrive(call, kind, answer));
     }
 
     /// <summary>The effects of a step when a person settled it last.</summary>
@@ -39,36 +39,42 @@ internal sealed class SimulatedServices(World world, SagaProfile profile)
     /// <summary>Whether a person said so, heard by the saga or not: then no inverse is made.</summary>
     public bool WasMarkedUndone(string step) => _markedUndone.Contains(step);
 
-    /// <summary>A person's word; durable when it returns.</summary>
-    public void Settle(string step, bool isDone)
+    /// <summary>Notes an operator's decision for the checks. The service does not hear of it.</summary>
+    public void NoteDecision(string step, bool isDone)
     {
         _settled[step] = EffectsOf(step);
         if (!isDone)
             _markedUndone.Add(step);
-        if (SagaFaults.SettleNothing)
-            return;
-        if (isDone)
-            _do.TryAdd(step, true);
-        else
-            _undo.Add(step);
     }
+
+    /// <summary>Records an operator's decision at the service, durably.</summary>
+    public void Settle(SagaCall call, bool isDone)
+    {
+        if (isDone)
+            _do.TryAdd(EffectOf(call), true);
+        else
+            _undo.Add(EffectOf(call));
+    }
+
+    /// <summary>What the idempotency keys of a step and of its undo have in common.</summary>
+    private static string EffectOf(SagaCall call) => call.IdempotencyKey[..call.IdempotencyKey.LastIndexOf('/')];
 
     private TimeSpan Delay() =>
         TimeSpan.FromMilliseconds(!IsCalm && _random.Next(20) == 0 ? _random.Next(3_000) : 1 + _random.Next(30));
 
-    private void Arrive(SagaAction.Call call, Action<SagaCallResult> answer)
+    private void Arrive(SagaCall call, SagaStepKind kind, Action<SagaCallResult> answer)
     {
         var isFailing = !IsCalm && _random.NextDouble() < profile.Failures;
         var result =
             isFailing && _random.Next(2) == 0 ? new SagaCallResult(SagaCallStatus.Transient, default, "busy")
             : call.IsUndo && profile.Sticks && !IsMended
                 ? new SagaCallResult(SagaCallStatus.Transient, default, "closed")
-            : Act(call);
+            : Act(call, kind);
         if (world.Trace.IsOn)
             world.Trace.Write(
                 world,
                 null,
-                $"service: {call.Step.Step.Name}{(call.IsUndo ? "/undo" : "")} attempt {call.Attempt}: "
+                $"service: {call.Step}{(call.IsUndo ? "/undo" : "")} attempt {call.Attempt}: "
                     + $"{result.Status}{(isFailing ? ", answer lost or failed" : "")}"
             );
         if (isFailing && result.Status != SagaCallStatus.Transient)
@@ -76,10 +82,9 @@ internal sealed class SimulatedServices(World world, SagaProfile profile)
         world.Schedule(Delay(), null, () => answer(result));
     }
 
-    private SagaCallResult Act(SagaAction.Call call)
+    private SagaCallResult Act(SagaCall call, SagaStepKind kind)
     {
-        var step = call.Step.Step.Name;
-        var key = SagaFaults.NewKeyPerAttempt ? $"{step}#{call.Attempt}" : step;
+        var (step, key) = (call.Step, EffectOf(call));
         if (call.IsUndo)
         {
             if (_undo.Add(key) && _do.GetValueOrDefault(key) && EffectsOf(step) > 0)
@@ -90,15 +95,12 @@ internal sealed class SimulatedServices(World world, SagaProfile profile)
         if (!_do.TryGetValue(key, out var isDone))
         {
             isDone =
-                !_undo.Contains(key)
-                && (call.Step.Step.Kind == SagaStepKind.Retriable || _random.NextDouble() >= profile.Rejections);
+                !_undo.Contains(key) && (kind == SagaStepKind.Retriable || _random.NextDouble() >= profile.Rejections);
             _do[key] = isDone;
             if (isDone)
                 _balance[step] = EffectsOf(step) + 1;
         }
 
-        return isDone
-            ? new(SagaCallStatus.Completed, call.Step.Input, "")
-            : new(SagaCallStatus.Rejected, default, "no");
+        return isDone ? new(SagaCallStatus.Completed, call.Input, "") : new(SagaCallStatus.Rejected, default, "no");
     }
 }
