@@ -14,7 +14,7 @@ values_of() { lines_of "$@" | tr ' ' '\n'; } # suite kind: one value a line
 # A class with one of these tries more cases in the long form, or other ones: Effort, and the properties of CsCheck.
 varies='\bEffort\.|\.Sample(Async)?\('
 
-# long_files PATH...: the files there with tests that `dotnet test` leaves out, shortens or holds to fixed cases.
+# long_files PATH...: the files there with tests that .ci/run leaves out, shortens or holds to fixed cases.
 long_files() {
     git grep --untracked -lE "$varies"'|\bLong(Fact|Theory)\b|\bExplicit *= *true' -- "$@" ':!test/Support' |
         grep '\.cs$' || true

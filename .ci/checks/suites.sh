@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Every test that `dotnet test` leaves out or shortens is in a suite of .ci/long, and all that .ci/suites names exists.
+# Every test that .ci/run leaves out or shortens is in a suite of .ci/long, and all that .ci/suites names exists.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/suites.sh

@@ -1,6 +1,8 @@
+extern alias client;
+
 using System.Net;
 using System.Net.Sockets;
-using GrainDb.Shared;
+using client::GrainDb.Shared;
 
 namespace GrainDb.Client.Tests;
 

@@ -1,6 +1,8 @@
+extern alias client;
+
 using System.Net;
+using client::GrainDb.Shared.Bundles;
 using GrainDb.Client.Http;
-using GrainDb.Shared.Bundles;
 
 namespace GrainDb.Client.Tests;
 

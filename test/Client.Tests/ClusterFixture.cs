@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Client.Tests;
+using GrainDb.Server;
 
 [assembly: AssemblyFixture(typeof(ClusterFixture))]
 
@@ -8,25 +9,27 @@ namespace GrainDb.Client.Tests;
 /// <summary>One cluster for all tests that kill no node. Each of them uses keys of its own.</summary>
 public sealed class ClusterFixture : IAsyncLifetime
 {
+    /// <summary>The longest limit, because a busy machine can stand still for more than the usual ten seconds.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
     public GrainDbCluster Cluster { get; private set; } = null!;
 
     public GrainDbClient Client { get; private set; } = null!;
 
-    /// <summary>
-    /// Options for a client of all nodes. Its time limit is the longest, because a busy machine can stand still for
-    /// more than the usual ten seconds.
-    /// </summary>
+    /// <summary>Options for a client of all nodes.</summary>
     public static GrainDbClientOptions OptionsFor(GrainDbCluster cluster) =>
         new()
         {
             Endpoints = [.. cluster.Nodes.Select(node => node.Address.ToString())],
-            Timeout = TimeSpan.FromSeconds(60),
+            Timeout = Timeout,
             PreferNearest = false, // so a test knows which node is in use
         };
 
     public async ValueTask InitializeAsync()
     {
-        Cluster = await GrainDbCluster.StartAsync(new() { Patience = Hanging.Limit });
+        Cluster = await GrainDbCluster.StartAsync(
+            new() { Patience = Hanging.Limit, ConfigureNode = silo => silo.AddGrainDb(node => node.Timeout = Timeout) }
+        );
         Cluster.Nodes[0].Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         Client = new GrainDbClient(OptionsFor(Cluster));
         await Client.CreateKeyspaceAsync("carts", KeyspaceKind.Siblings);

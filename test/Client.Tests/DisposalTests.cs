@@ -34,7 +34,7 @@ public sealed class DisposalTests
         await closed.Task.WaitAsync(Hanging.Limit, Ending);
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task A_watch_whose_reader_is_busy_closes_its_connection_and_gives_no_further_change()
     {
         var closed = new TaskCompletionSource();

@@ -11,7 +11,7 @@ public sealed class LeaderTests(ClusterFixture fixture)
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData("led-by-hash", """{"partitioning":"hash","partitions":6}""")]
     [InlineData("led-by-key", """{"splitKeys":["2","3","5","7"]}""")]
     public async Task A_call_goes_to_the_node_that_last_led_its_range(string name, string settings)

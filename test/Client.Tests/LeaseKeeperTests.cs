@@ -1,5 +1,7 @@
+extern alias client;
+
 using System.Threading.Channels;
-using GrainDb.Shared.Leasing;
+using client::GrainDb.Shared.Leasing;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;

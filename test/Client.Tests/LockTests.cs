@@ -1,9 +1,11 @@
+extern alias client;
+
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
+using client::GrainDb.Shared.Leasing;
 using GrainDb.Client.Http;
 using GrainDb.Client.Leasing;
-using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Client.Tests;
 

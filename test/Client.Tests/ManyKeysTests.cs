@@ -78,7 +78,7 @@ public sealed class ManyKeysTests(ClusterFixture fixture)
         Assert.Equal("keyspace_not_found", missing.Code);
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData("by-range", """{"partitioning":"range","splitKeys":["k/0500","k/1050"]}""")]
     [InlineData("by-hash", """{"partitioning":"hash","partitions":4}""")]
     public async Task A_repeated_deletion_deletes_nothing_more_although_it_finds_keys_of_other_ranges(

@@ -93,7 +93,7 @@ public sealed class SagaOperationTests(ClusterFixture fixture)
         Assert.NotNull(closed.EndedAt);
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task A_list_has_all_pages_and_only_what_fits_its_filter()
     {
         await GetStuckAsync("listed");

@@ -1,4 +1,6 @@
-using GrainDb.Shared;
+extern alias client;
+
+using client::GrainDb.Shared;
 
 namespace GrainDb.Client.Tests;
 

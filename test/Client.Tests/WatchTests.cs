@@ -53,7 +53,7 @@ public sealed class WatchTests(ClusterFixture fixture)
             );
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task More_keys_than_one_answer_holds_expire_at_once_and_in_order()
     {
         string[] keys = [.. Enumerable.Range(0, 2100).Select(number => $"mass/{number:d4}")];

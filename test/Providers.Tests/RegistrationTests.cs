@@ -14,7 +14,7 @@ namespace GrainDb.Providers.Tests;
 
 public sealed class RegistrationTests(Hosts hosts)
 {
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task Configuration_alone_sets_up_a_silo_and_its_client()
     {
         string[] shared =
@@ -61,7 +61,7 @@ public sealed class RegistrationTests(Hosts hosts)
             settings.Append("ProviderType=GrainDb").Select(setting => $"Orleans:{name}:{setting}");
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task A_grain_writes_at_the_stop_and_its_reminder_fires_after_the_next_start()
     {
         using var data = new TemporaryDirectory();
@@ -84,7 +84,7 @@ public sealed class RegistrationTests(Hosts hosts)
             );
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task A_wrong_setup_ends_the_start_with_its_reason()
     {
         using var data = new TemporaryDirectory();

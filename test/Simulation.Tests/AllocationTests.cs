@@ -12,6 +12,7 @@ namespace GrainDb.Simulation.Tests;
 /// Pins what three nodes allocate for a write over 32 partitions. A run has one thread, so its bytes can be counted.
 /// They include the simulator's disks and checks, and leave out HTTP and Orleans.
 /// </summary>
+[OnlyInCi]
 public sealed class AllocationTests
 {
     private const int Clients = 64;

@@ -11,6 +11,9 @@ namespace GrainDb.Simulation.Tests;
 public sealed class ControlTests
 {
     [Fact]
+    public void The_first_seed_keeps_all_promises() => Assert.Null(ControlRun.One(1, Trace.None));
+
+    [Fact, OnlyInCi]
     public void No_seed_breaks_a_promise() =>
         Assert.Empty(
             Enumerable

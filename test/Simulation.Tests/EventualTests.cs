@@ -26,7 +26,7 @@ public sealed class EventualTests
     private const string Returned = "was taken away by";
     private const string Unlisted = "is not listed";
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void No_seed_breaks_a_promise()
     {
         List<EventualRunResult> results = Run(Some, scenario: null, policy: null);
@@ -36,14 +36,14 @@ public sealed class EventualTests
         Progress.Exceeds(Some / 20, results.Sum(result => result.LostDisks + result.LostJournals), "disks lost");
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void No_seed_with_tiny_bounds_breaks_a_promise()
     {
         var results = Run(Few, EventualScenario.None, policy: null, isTiny: true);
         Progress.Exceeds(Few * 30, results.Sum(result => result.Succeeded), "operations succeeded");
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void No_seed_with_regions_breaks_a_promise()
     {
         var results = Run(Few, EventualScenario.Regions, policy: null);
@@ -60,7 +60,7 @@ public sealed class EventualTests
         Progress.Exceeds(Few * 50, results.Sum(result => result.Succeeded), "operations succeeded");
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(nameof(EventualFaults.RemoveUnseen), ConflictPolicy.ObservedRemoveSet, Unremoved, 2)]
     [InlineData(nameof(EventualFaults.RemoveUnknown), ConflictPolicy.ObservedRemoveSet, Returned, 3)]
     [InlineData(nameof(EventualFaults.ForgetRemoved), ConflictPolicy.LastWriterWinsMap, Returned, 6)]
@@ -127,7 +127,7 @@ public sealed class EventualTests
         Assert.Empty(cluster.World.Failures);
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_seed_says_everything()
     {
         var trace = TraceOf(3);

@@ -17,7 +17,7 @@ public sealed class FailoverStepsTests
     private static readonly FailoverRequest Request = new("eu", "us", Keyspace: null);
 
     /// <summary>The scenario has transactions between its ranges, and crashes at the writes of the catalog.</summary>
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -6,6 +6,7 @@ namespace GrainDb.Simulation.Tests;
 /// <summary>
 /// What a cluster costs grows no faster than it must. The run itself checks that all ranges become whole.
 /// </summary>
+[OnlyInCi]
 public sealed class LargeClusterTests
 {
     [Fact]

@@ -64,12 +64,12 @@ public sealed class MergeTests
         );
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [MemberData(nameof(Scenarios))]
     public void A_scenario_keeps_its_promises_on_one_node_and_on_three(MergeScenario scenario) =>
         Assert.All([1, 2], seed => Assert.Null(MergeScenarios.One(scenario, seed, Trace.None)));
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(nameof(MergingFaults.KeepReserve), MergeScenario.DeleteOnFullDisks, "a shorter retention")]
     [InlineData(nameof(MergingFaults.IgnoreFullCatalog), MergeScenario.SplitBesideFullCatalog, "a range is split")]
     [InlineData(nameof(MergingFaults.IgnoreFullCatalog), MergeScenario.EmptyBesideFullCatalog, "ends the reads")]

@@ -10,6 +10,9 @@ public sealed class QueryTests
     private static readonly int Some = Effort.Of(2, 100);
 
     [Fact]
+    public void The_first_seed_keeps_all_promises() => Assert.Null(QueryRun.One(1, Trace.None).Violation);
+
+    [Fact, OnlyInCi]
     public void No_seed_breaks_a_promise()
     {
         var results = Enumerable

@@ -55,7 +55,7 @@ public sealed class RecoveryTests
     }
 
     /// <summary>The second case has no time, so each preview ends after its first hundred ranges.</summary>
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(12, 2, 15)]
     [InlineData(220, 2000, 0)]
     public void Further_plans_take_the_ranges_that_one_leaves(int ranges, int atOnce, int seconds)

@@ -9,7 +9,7 @@ namespace GrainDb.Simulation.Tests;
 /// <summary>An operator stops the next node when no replica reports a problem.</summary>
 public sealed class ReplicaReportTests
 {
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_damaged_replica_never_looks_idle_and_wakes_its_range_to_get_its_vote()
     {
         using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(3));

@@ -11,6 +11,9 @@ namespace GrainDb.Simulation.Tests;
 public sealed class RequestTests
 {
     [Fact]
+    public void The_first_seed_keeps_all_promises() => Assert.Null(RequestRun.One(1, Trace.None));
+
+    [Fact, OnlyInCi]
     public void No_seed_breaks_a_promise() =>
         Assert.Empty(
             Enumerable
@@ -52,7 +55,7 @@ public sealed class RequestTests
         );
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_seed_says_everything() => Assert.Equal(TraceOf(1), TraceOf(1));
 
     private static string TraceOf(int seed)

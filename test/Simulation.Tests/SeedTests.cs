@@ -41,7 +41,7 @@ public sealed class SeedTests
         Progress.Exceeds(WithTransactions * 15, summary.Committed, "transactions committed");
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void Feeds_give_every_expiry_through_splits_and_changes_of_leaders()
     {
         var seeds = Effort.Of(2, 80);
@@ -61,7 +61,7 @@ public sealed class SeedTests
         Progress.Exceeds(seeds * 10, summary.Expiries, "expiries were given");
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void No_seed_with_tiny_bounds_breaks_a_promise()
     {
         var seeds = Effort.Of(2, 80);
@@ -114,7 +114,7 @@ public sealed class SeedTests
     }
 
     /// <summary>A run ends only when every range is on the nodes that the last change wanted.</summary>
-    [Fact]
+    [Fact, OnlyInCi]
     public void No_seed_with_joins_and_drains_breaks_a_promise()
     {
         var seeds = Effort.Of(6, 80);
@@ -169,7 +169,7 @@ public sealed class SeedTests
         Progress.Exceeds(seeds * 10, work.Fetches, "reads needed the disk");
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void No_seed_with_files_in_use_breaks_a_promise()
     {
         var (seeds, inUse) = (Effort.Of(2, 60), 0);
@@ -183,7 +183,7 @@ public sealed class SeedTests
         Progress.Exceeds(seeds * 5, inUse, "renames and deletes met a file in use");
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void No_seed_whose_volumes_go_away_breaks_a_promise()
     {
         var (seeds, violations) = (Effort.Of(4, 100), new List<string>());
@@ -212,7 +212,7 @@ public sealed class SeedTests
             ).Violations
         );
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void No_seed_with_regions_breaks_a_promise()
     {
         var seeds = Effort.Of(4, 40);
@@ -228,7 +228,7 @@ public sealed class SeedTests
     /// <summary>
     /// The client was told that it has no effect, and its range was split before its coordinator went on.
     /// </summary>
-    [Fact]
+    [Fact, OnlyInCi]
     public void No_transaction_that_was_given_up_commits()
     {
         var violations = new List<string>();
@@ -261,7 +261,7 @@ public sealed class SeedTests
         Progress.Exceeds(seeds * 10, summary.Committed, "transactions committed");
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_bare_majority_serves_when_one_slow_snapshot_has_arrived()
     {
         var violations = new List<string>();
@@ -275,13 +275,13 @@ public sealed class SeedTests
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void No_seed_with_a_cut_during_a_change_of_voters_breaks_a_promise() =>
         Assert.All(Enumerable.Range(Effort.FirstSeed, Effort.Of(2, 20)), seed =>
             Assert.Empty(Run.One(seed, new RunOptions { Scenario = Scenario.HalfChange }, Trace.None).Violations)
         );
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_seed_says_everything()
     {
         var trace = TraceOf(3);

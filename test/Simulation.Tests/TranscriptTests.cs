@@ -3,6 +3,7 @@ using GrainDb.Simulation.Transcripts;
 namespace GrainDb.Simulation.Tests;
 
 /// <summary>The transcripts of the protocol pages are what the simulator says now, and pages link to them.</summary>
+[OnlyInCi]
 public sealed class TranscriptTests
 {
     private const string Command =

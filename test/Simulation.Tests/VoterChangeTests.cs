@@ -11,7 +11,7 @@ namespace GrainDb.Simulation.Tests;
 /// <summary>Moves that few seeds reach. Each must end, and must stand still with its deliberate error.</summary>
 public sealed class VoterChangeTests
 {
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(false)]
     [InlineData(true)]
     public void A_move_ends_although_a_former_voter_has_promised_a_higher_epoch(bool movesBack) =>
@@ -70,7 +70,7 @@ public sealed class VoterChangeTests
         Assert.Empty(cluster.World.Failures);
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(null, 1)]
     [InlineData(nameof(ControlFaults.ReplaceBeforeRow), 2)]
     public void The_row_lacks_at_most_one_voter_while_two_are_replaced(string? error, int lacking)

@@ -16,9 +16,9 @@ public static class Effort
     public static bool IsLong { get; } =
         Environment.GetEnvironmentVariable(Variable) switch
         {
-            null or "" => false,
+            null or "" or "ci" => false,
             "long" => true,
-            var other => throw new InvalidOperationException($"{Variable}={other}: long, or nothing"),
+            var other => throw new InvalidOperationException($"{Variable}={other}: ci, long, or nothing"),
         };
 
     /// <summary>Where a test of many seeds begins: at 1, unless <c>GRAINDB_FIRST_SEED</c> names another.</summary>

@@ -5,6 +5,7 @@ using System.Text.Json;
 namespace GrainDb.Api.Tests.OpenApi;
 
 /// <summary>Holds the program to the document: some routes have no fake, and fakes can differ from it.</summary>
+[OnlyInCi]
 public sealed class RealNodeContractTests : IDisposable
 {
     // These need several nodes, a fault or an earlier backup. The tests of their routes get answers from fakes.

@@ -26,7 +26,7 @@ public sealed class HeadTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task Every_route_that_answers_GET_answers_HEAD_alike_without_a_body()
     {
         var paths = _server

@@ -74,7 +74,7 @@ public sealed class UnreadPartsTests
         Assert.Contains("GrainDb-Consistancy", log[0], StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task No_documented_header_counts_as_unknown()
     {
         await using var server = await ApiServer.StartAsync();

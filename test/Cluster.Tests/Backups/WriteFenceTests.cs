@@ -11,6 +11,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Cluster.Tests.Backups;
 
 /// <summary>Clients that write while a restore of everything replaces the keyspaces of a new cluster.</summary>
+[OnlyInCi]
 public sealed class WriteFenceTests : IAsyncLifetime
 {
     private static readonly KeyWrite Put = new(

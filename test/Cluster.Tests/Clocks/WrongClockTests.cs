@@ -39,7 +39,7 @@ public sealed class WrongClockTests : IAsyncLifetime
     }
 
     /// <summary>One host, or virtual machines of one.</summary>
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task After_all_clocks_were_ahead_and_set_right_every_node_serves_at_once()
     {
         var ahead = TimeSpan.FromSeconds(90);

@@ -4,6 +4,7 @@ using GrainDb.Grains.Hosting;
 namespace GrainDb.Cluster.Tests.Faults;
 
 /// <summary>Only what a test does makes a silo of its cluster dead.</summary>
+[OnlyInCi]
 public sealed class SuspicionTests
 {
     [Fact]

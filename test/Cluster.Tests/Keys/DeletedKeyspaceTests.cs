@@ -11,6 +11,7 @@ namespace GrainDb.Cluster.Tests.Keys;
 /// <summary>
 /// A keyspace is deleted and made anew between two pages: what the first one began is gone, and says so.
 /// </summary>
+[OnlyInCi]
 public sealed class DeletedKeyspaceTests : IAsyncLifetime
 {
     private const string Name = "exported";

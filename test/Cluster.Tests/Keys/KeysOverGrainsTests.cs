@@ -7,7 +7,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Cluster.Tests.Keys;
 
 /// <summary>Keys through grains. One cluster for all but the restart: each test has its own keys.</summary>
-public sealed class KeysOverGrainsTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
+[Collection(nameof(ThreeNodes))]
+public sealed class KeysOverGrainsTests(ThreeNodes nodes)
 {
     private readonly GrainDbCluster _cluster = nodes.Cluster;
 

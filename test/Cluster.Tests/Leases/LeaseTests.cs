@@ -381,7 +381,7 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
         await One.ExpectAsync(404, $"GET /v1/kv/work/swept-{state}/stray");
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task A_sweep_ends_although_an_eventual_keyspace_has_taken_the_name()
     {
         var (meta, token) = (_cluster.Service<CatalogCache>(0), TestContext.Current.CancellationToken);

@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Cluster.Tests.Meta;
 
+[OnlyInCi]
 public sealed class MetaFormationTests
 {
     [Fact]

@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Cluster.Tests.Meta;
 
 /// <summary>Changes of keyspaces that are asked for twice with one idempotency key.</summary>
+[OnlyInCi]
 public sealed class RepeatedChangesTests : IAsyncLifetime
 {
     private readonly TestDirectory _directory = new();

@@ -15,7 +15,8 @@ namespace GrainDb.Cluster.Tests.Orders;
 /// <summary>
 /// Services outside the database, behind HTTP that does what a test says; the records of calls are on three nodes.
 /// </summary>
-public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<OrderCluster>
+[Collection(nameof(OrderCluster))]
+public sealed class HttpSagaServiceTests(OrderCluster cluster)
 {
     private static readonly HttpServiceOptions Options = new(
         "warehouse",

@@ -14,7 +14,8 @@ namespace GrainDb.Cluster.Tests.Orders;
 /// <summary>
 /// Three nodes, and the services of the order workflow on each, called as the engine of sagas calls them.
 /// </summary>
-public sealed class OrderCluster : IAsyncLifetime
+[CollectionDefinition(nameof(OrderCluster))]
+public sealed class OrderCluster : ICollectionFixture<OrderCluster>, IAsyncLifetime
 {
     private readonly TestDirectory _directory = new();
     private int _names;

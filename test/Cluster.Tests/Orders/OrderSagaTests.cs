@@ -9,7 +9,8 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Cluster.Tests.Orders;
 
 /// <summary>Whole orders on three nodes that are all there.</summary>
-public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCluster>
+[Collection(nameof(OrderCluster))]
+public sealed class OrderSagaTests(OrderCluster cluster)
 {
     private const string BankDefinition = """
         {"steps":[

@@ -8,7 +8,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace GrainDb.Cluster.Tests.Orders;
 
 /// <summary>What inventory, payment and shipping do, on three nodes that are all there.</summary>
-public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<OrderCluster>
+[Collection(nameof(OrderCluster))]
+public sealed class OrderServicesTests(OrderCluster cluster)
 {
     [Fact]
     public async Task A_reservation_takes_all_lines_at_their_prices_and_a_release_puts_them_back()

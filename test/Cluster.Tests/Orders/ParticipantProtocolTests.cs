@@ -11,7 +11,8 @@ namespace GrainDb.Cluster.Tests.Orders;
 /// effect, and an effect that is undone is gone. Every sequence of up to three is tried (four in the long form), and
 /// many that run at once.
 /// </summary>
-public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixture<OrderCluster>
+[Collection(nameof(OrderCluster))]
+public sealed class ParticipantProtocolTests(OrderCluster cluster)
 {
     private const int Stock = 1_000_000;
     private const int Taken = 3;

@@ -11,6 +11,7 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Cluster.Tests.Orders;
 
 /// <summary>Sagas that ended longer ago than the retention are taken away, with all that was kept of them.</summary>
+[OnlyInCi]
 public sealed class SagaSweepTests(OrderCluster cluster) : IClassFixture<OrderCluster>
 {
     private const string Waits =

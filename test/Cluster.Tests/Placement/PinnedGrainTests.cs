@@ -9,7 +9,7 @@ namespace GrainDb.Cluster.Tests.Placement;
 
 public sealed class PinnedGrainTests
 {
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task A_replica_s_grain_is_placed_on_its_node_or_nowhere()
     {
         using var directory = new TestDirectory();

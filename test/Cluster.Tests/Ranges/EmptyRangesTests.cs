@@ -13,6 +13,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace GrainDb.Cluster.Tests.Ranges;
 
 /// <summary>Ranges that have become empty, as clients and operators see them. Time passes by whole hours.</summary>
+[OnlyInCi]
 public sealed class EmptyRangesTests : IAsyncLifetime
 {
     /// <summary>The totals begin here, so that their keys have one length.</summary>

@@ -129,7 +129,7 @@ public sealed class RangeGrainTests(ThreeNodes nodes) : IClassFixture<ThreeNodes
         ended.SetResult(0);
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task Grains_follow_their_roles_and_end_with_their_keyspaces()
     {
         var range = await WatchedRange.CreateAsync(_cluster, "strong");

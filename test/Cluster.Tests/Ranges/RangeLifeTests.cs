@@ -13,6 +13,7 @@ using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Cluster.Tests.Ranges;
 
+[OnlyInCi]
 public sealed class RangeLifeTests
 {
     private static readonly StorageOptions Impatient = new()

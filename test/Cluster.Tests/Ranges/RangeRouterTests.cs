@@ -6,6 +6,7 @@ using GrainDb.Interfaces.Errors;
 namespace GrainDb.Cluster.Tests.Ranges;
 
 /// <summary>Which failures of an attempt end a request, and which are worth another attempt.</summary>
+[OnlyInCi]
 public sealed class RangeRouterTests
 {
     private static readonly TimeSpan Budget = TimeSpan.FromHours(1);

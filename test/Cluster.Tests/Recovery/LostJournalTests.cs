@@ -12,6 +12,7 @@ using GrainDb.Interfaces.Recovery;
 namespace GrainDb.Cluster.Tests.Recovery;
 
 /// <summary>A node is killed, and then its journal is gone.</summary>
+[OnlyInCi]
 public sealed class LostJournalTests
 {
     private const int JournalLost = 1060;

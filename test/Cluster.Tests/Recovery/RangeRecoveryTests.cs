@@ -23,6 +23,7 @@ namespace GrainDb.Cluster.Tests.Recovery;
 /// <summary>
 /// What the simulator lacks of a recovery: lost and damaged files, the end of intents, and the list of lost writes.
 /// </summary>
+[OnlyInCi]
 public sealed class RangeRecoveryTests : IAsyncLifetime
 {
     private readonly TestDirectory _directory = new();

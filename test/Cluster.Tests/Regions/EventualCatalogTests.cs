@@ -9,6 +9,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Cluster.Tests.Regions;
 
 /// <summary>What follows from the catalog for a partition with three replicas in each of eu and us.</summary>
+[OnlyInCi]
 public sealed class EventualCatalogTests
 {
     private readonly RegionCatalog _catalog = new(3, "eu", "us");

@@ -14,6 +14,7 @@ namespace GrainDb.Cluster.Tests.Regions;
 /// Node us1 has the only replica of a new eventual keyspace, and cannot read the catalog for a while, as when the
 /// catalog changes its leader.
 /// </summary>
+[OnlyInCi]
 public sealed class LateCatalogTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

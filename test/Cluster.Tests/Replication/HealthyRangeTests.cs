@@ -10,7 +10,8 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Cluster.Tests.Replication;
 
 /// <summary>A cluster of three for tests that leave it as they found it; each has a keyspace of its own.</summary>
-public sealed class ThreeNodes : IAsyncLifetime
+[CollectionDefinition(nameof(ThreeNodes))]
+public sealed class ThreeNodes : ICollectionFixture<ThreeNodes>, IAsyncLifetime
 {
     private readonly TestDirectory _directory = new();
 
@@ -37,7 +38,8 @@ public sealed class ThreeNodes : IAsyncLifetime
 }
 
 /// <summary>Three replicas at work while nothing is wrong, or only slow.</summary>
-public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
+[Collection(nameof(ThreeNodes))]
+public sealed class HealthyRangeTests(ThreeNodes nodes)
 {
     private readonly GrainDbCluster _cluster = nodes.Cluster;
 
@@ -135,7 +137,7 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
         await load.AssertTrueAsync(0);
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(nameof(ElectionReason.Collection), false)]
     [InlineData(nameof(ElectionReason.Repair), true)]
     [InlineData(nameof(ElectionReason.Operator), false)]

@@ -6,6 +6,7 @@ using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
+[OnlyInCi]
 public sealed class ScrubTests
 {
     [Fact]

@@ -8,6 +8,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Cluster.Tests.Replication;
 
 /// <summary>Requests that are on their way to a leader that falls silent go to its successor.</summary>
+[OnlyInCi]
 public sealed class SilentLeaderTests : IAsyncDisposable
 {
     private static readonly WriteCondition Absent = new(ConditionKind.NotExists, default);

@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Cluster.Tests.Sagas;
 
 /// <summary>Paths in definitions and sagas that an earlier release left behind.</summary>
+[OnlyInCi]
 public sealed class PathUpgradeTests(SagaNodes nodes) : IClassFixture<SagaNodes>
 {
     private const string Input = """{"lines":[{"sku":"apple"}]}""";

@@ -5,7 +5,8 @@ using GrainDb.Server;
 namespace GrainDb.Cluster.Tests.Steps;
 
 /// <summary>Silos of the bank, three by default, with the definition <c>pay</c>.</summary>
-public sealed class BankNodes : IAsyncLifetime
+[CollectionDefinition(nameof(BankNodes))]
+public sealed class BankNodes : ICollectionFixture<BankNodes>, IAsyncLifetime
 {
     private const string Definition = """
         {"steps":[

@@ -7,7 +7,8 @@ using GrainDb.Server;
 namespace GrainDb.Cluster.Tests.Steps;
 
 /// <summary>Calls of a step that are repeated, late or simultaneous, as two activations of a saga make them.</summary>
-public sealed class StepCallTests(BankNodes nodes) : IClassFixture<BankNodes>
+[Collection(nameof(BankNodes))]
+public sealed class StepCallTests(BankNodes nodes)
 {
     private readonly Bank _bank = nodes.Bank;
 

@@ -8,7 +8,8 @@ using GrainDb.Server;
 namespace GrainDb.Cluster.Tests.Steps;
 
 /// <summary>Sagas whose steps are classes of the application. Each test has its own saga and account.</summary>
-public sealed class StepSagaTests(BankNodes nodes) : IClassFixture<BankNodes>
+[Collection(nameof(BankNodes))]
+public sealed class StepSagaTests(BankNodes nodes)
 {
     private readonly Bank _bank = nodes.Bank;
     private readonly SagaClient _sagas = new(nodes.Cluster);

@@ -12,6 +12,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Cluster.Tests.Transactions;
 
 /// <summary>Transactions that are called through another node than their own, while a node is silent.</summary>
+[OnlyInCi]
 public sealed class SilentCoordinatorTests : IAsyncLifetime
 {
     private const int Transactions = 20;

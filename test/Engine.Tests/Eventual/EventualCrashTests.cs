@@ -101,7 +101,7 @@ public sealed class EventualCrashTests
             );
 
     /// <summary>The checks are not blind: an acknowledgement before the sync is found.</summary>
-    [Fact]
+    [Fact, OnlyInCi]
     public void An_acknowledgement_before_the_sync_is_noticed()
     {
         var noticed = 0;

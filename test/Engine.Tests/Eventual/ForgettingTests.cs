@@ -118,7 +118,7 @@ public sealed class ForgettingTests
         Assert.Equal(before.Root, _rig.Restart(_rig.Disk.AfterProcessKill()).Replica.GetFigures().Root);
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(null, Large)]
     [InlineData(0, Large)]
     [InlineData(10, Large)]

@@ -96,7 +96,7 @@ public sealed class SagaDefinitionJsonTests
         Assert.True(problems.Count >= 5, string.Join("; ", problems));
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void Any_bytes_are_read_or_told_and_never_thrown_at()
     {
         var random = new Random(1);

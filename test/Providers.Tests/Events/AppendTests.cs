@@ -29,7 +29,7 @@ public sealed class AppendTests(EventSilos silos)
         Assert.Equal(["ü"], await ledger.ListAsync(1, 2));
     }
 
-    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode), OnlyInCi]
     public async Task A_long_queue_is_confirmed_whole_and_divided_only_between_calls(Way way)
     {
         var ledger = silos.NewLedger(way);
@@ -115,7 +115,7 @@ public sealed class AppendTests(EventSilos silos)
         await ledger.AssertHasAsync("a");
     }
 
-    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode), OnlyInCi]
     public async Task An_event_above_the_limit_fails_with_grain_and_size_and_the_grain_goes_on(Way way)
     {
         var ledger = silos.NewLedger(way);

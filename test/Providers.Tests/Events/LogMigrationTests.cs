@@ -7,7 +7,7 @@ namespace GrainDb.Providers.Tests.Events;
 [Collection(Collection)]
 public sealed class LogMigrationTests(EventSilos silos)
 {
-    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode), OnlyInCi]
     public async Task A_log_of_LogStorage_is_copied_whole_and_once(Way way)
     {
         var ledger = silos.NewLedger(way);

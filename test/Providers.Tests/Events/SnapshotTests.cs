@@ -55,7 +55,7 @@ public sealed class SnapshotTests(EventSilos silos)
         }
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(Way.Network, "secret", 0, "does not restore LedgerState.Secrets")]
     [InlineData(Way.OwnNode, "poison", 0, "has thrown")]
     [InlineData(Way.Network, "large", 600_000, "snapshot of 1200")]

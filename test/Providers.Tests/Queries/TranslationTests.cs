@@ -15,7 +15,7 @@ public sealed class TranslationTests(Hosts hosts)
 
     public static TheoryData<Form> FormsOfAnyClass => [Form.Reflected, Form.Newtonsoft, Form.SystemJson];
 
-    [Fact]
+    [Fact, OnlyInCi]
     public Task Random_lambdas_over_the_states_of_grains() =>
         Random_lambdas_over_random_values_of_two_forms_of_a_class(Form.Newtonsoft);
 

@@ -6,7 +6,7 @@ namespace GrainDb.Providers.Tests.Queries;
 /// <summary>The manual's recipe for a unique value.</summary>
 public sealed class UniqueAddressTests(Hosts hosts)
 {
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task Racing_writers_leave_each_address_to_one_user_and_no_claim_behind()
     {
         using var db = new GrainDbClient(hosts.Connection);

@@ -7,6 +7,7 @@ using Xunit;
 namespace GrainDb.Providers.Tests.Streams;
 
 /// <summary>Subscribers that are away while silos come and go.</summary>
+[OnlyInCi]
 public sealed class AbsenceTests(Hosts hosts)
 {
     private readonly string _service = NewName();

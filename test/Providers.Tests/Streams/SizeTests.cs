@@ -6,7 +6,7 @@ namespace GrainDb.Providers.Tests.Streams;
 /// <summary>Events, and states that Orleans writes by itself, at the limit of a value.</summary>
 public sealed class SizeTests(Hosts hosts)
 {
-    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode), OnlyInCi]
     public async Task A_full_stream_refuses_a_subscriber_and_serves_those_that_it_has(Way way)
     {
         var (stream, accepted) = (new TestStream(hosts[way]), new List<string>());
@@ -46,7 +46,7 @@ public sealed class SizeTests(Hosts hosts)
         async Task<int> SizeAsync() => (await stream.SubscriptionsAsync()).Value.Bytes.Length;
     }
 
-    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode), OnlyInCi]
     public async Task An_event_above_the_limit_names_its_grain_and_its_size(Way way)
     {
         var (grain, large) = (hosts.Grain<INoteGrain>(way), new string('x', 2_000_000));

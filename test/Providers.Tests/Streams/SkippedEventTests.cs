@@ -2,6 +2,7 @@ using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 
+[OnlyInCi]
 public sealed class SkippedEventTests(Hosts hosts)
 {
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]

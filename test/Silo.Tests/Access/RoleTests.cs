@@ -34,7 +34,7 @@ public sealed class RoleTests(ClosedServer server)
         ),
     ];
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task Every_route_gives_the_same_refusal_to_a_missing_wrong_expired_or_revoked_key()
     {
         var (expired, revoked) = (
@@ -103,7 +103,7 @@ public sealed class RoleTests(ClosedServer server)
         }
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task Every_route_refuses_a_key_of_another_scope_unless_its_path_names_no_data()
     {
         var secret = await server.CreateAsync("writer", "'keyspaces':[{'name':'other'}]");
@@ -154,7 +154,7 @@ public sealed class RoleTests(ClosedServer server)
         );
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task The_password_of_a_browser_opens_pages_and_nothing_else()
     {
         foreach (var page in Pages)

@@ -14,6 +14,7 @@ namespace GrainDb.Silo.Tests.Clustering;
 /// <summary>
 /// Our tables and queries under Orleans' own provider, on a real server: what <c>IMembershipTable</c> promises.
 /// </summary>
+[OnlyInCi]
 public sealed class PostgresTableTests
 {
     private static readonly DateTime Started = new(2026, 1, 2, 3, 4, 5, DateTimeKind.Utc);

@@ -7,7 +7,7 @@ namespace GrainDb.Silo.Tests.CommandLine;
 
 public sealed class WalToolTests
 {
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData("6d7058cc", "type 2 (State)")]
     [InlineData("6d7058cc-journal", "type 10 (WriteWithId)")]
     public void Inspect_names_the_type_of_every_record(string archive, string expected)

@@ -11,6 +11,7 @@ namespace GrainDb.Silo.Tests.Membership;
 /// <summary>
 /// Nodes start after 400 days without power. TLS uses the true clock, so their certificates are dated back instead.
 /// </summary>
+[OnlyInCi]
 public sealed class EndedCertificateTests : IAsyncDisposable
 {
     private readonly Members _members = new();

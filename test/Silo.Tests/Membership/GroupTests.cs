@@ -14,7 +14,7 @@ namespace GrainDb.Silo.Tests.Membership;
 /// </summary>
 public sealed class GroupTests
 {
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task It_outlives_its_founder_who_returns_with_an_empty_disk_as_an_ordinary_node()
     {
         await using var members = new Members();

@@ -134,7 +134,7 @@ public sealed class JoiningTests
         );
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task With_one_list_for_all_only_its_first_node_begins_the_cluster_even_if_it_started_before_init()
     {
         await using var members = new Members();
@@ -167,7 +167,7 @@ public sealed class JoiningTests
         Assert.Contains("its token is of another one", refusal.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task A_second_init_on_the_new_disk_of_the_first_node_makes_no_second_database()
     {
         await using var members = new Members();

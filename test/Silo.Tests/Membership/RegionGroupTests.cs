@@ -7,6 +7,7 @@ using Xunit;
 namespace GrainDb.Silo.Tests.Membership;
 
 /// <summary>The groups of several regions, with real files, sockets and TLS, but without silos.</summary>
+[OnlyInCi]
 public sealed class RegionGroupTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -8,6 +8,7 @@ using Xunit;
 namespace GrainDb.Silo.Tests.Membership;
 
 /// <summary>A removal ends a node's rights, and leaves those of a later node of its name.</summary>
+[OnlyInCi]
 public sealed class RemovalTests
 {
     private static readonly DateTimeOffset Now = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);

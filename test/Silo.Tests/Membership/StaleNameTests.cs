@@ -8,6 +8,7 @@ namespace GrainDb.Silo.Tests.Membership;
 /// <summary>
 /// A node has moved to 127.0.0.2, and its name, <c>localhost</c>, still stands for 127.0.0.1.
 /// </summary>
+[OnlyInCi]
 public sealed class StaleNameTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

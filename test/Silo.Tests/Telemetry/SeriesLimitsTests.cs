@@ -11,7 +11,7 @@ public sealed class SeriesLimitsTests
 {
     private const string Name = "test.series";
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void Each_reading_has_all_series_that_live_however_many_have_gone()
     {
         var exporter = new LastReading();

@@ -2,6 +2,7 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 
+[OnlyInCi]
 public sealed class DataOf6d7058ccTests(DataOf6d7058ccTests.Written data)
     : ReleaseWithIndexesTests(data),
         IClassFixture<DataOf6d7058ccTests.Written>

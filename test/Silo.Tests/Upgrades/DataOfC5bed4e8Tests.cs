@@ -2,6 +2,7 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 
+[OnlyInCi]
 public sealed class DataOfC5bed4e8Tests(DataOfC5bed4e8Tests.Written data)
     : ReleaseWithRunsTests(data),
         IClassFixture<DataOfC5bed4e8Tests.Written>

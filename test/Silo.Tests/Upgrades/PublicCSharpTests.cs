@@ -7,6 +7,7 @@ namespace GrainDb.Silo.Tests.Upgrades;
 /// A program that was compiled against a release runs with today's assemblies. <c>GRAINDB_WRITE_CSHARP</c>, set to
 /// <c>RELEASE=DIRECTORY</c>, writes the listing of the release that was built into that directory.
 /// </summary>
+[OnlyInCi]
 public sealed class PublicCSharpTests
 {
     private static readonly Lazy<IReadOnlyList<string>> Today = new(() => PublicCSharp.List(AppContext.BaseDirectory));

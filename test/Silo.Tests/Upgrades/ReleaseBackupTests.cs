@@ -3,6 +3,7 @@ using Xunit;
 namespace GrainDb.Silo.Tests.Upgrades;
 
 /// <summary>A full backup of a release, and an incremental one that continues it.</summary>
+[OnlyInCi]
 public sealed class ReleaseBackupTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

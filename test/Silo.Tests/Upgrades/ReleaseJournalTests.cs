@@ -3,6 +3,7 @@ using Xunit;
 namespace GrainDb.Silo.Tests.Upgrades;
 
 /// <summary>Killed nodes of a release, whose last strong and eventual writes are only in their journals.</summary>
+[OnlyInCi]
 public sealed class ReleaseJournalTests
 {
     private const string Value = "only in the journal";

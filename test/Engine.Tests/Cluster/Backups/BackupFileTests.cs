@@ -16,7 +16,7 @@ public sealed class BackupFileTests : IDisposable
 
     public void Dispose() => Directory.Delete(_path, recursive: true);
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_flipped_bit_in_any_byte_and_a_cut_at_any_byte_are_named()
     {
         Write("a", at: 1);

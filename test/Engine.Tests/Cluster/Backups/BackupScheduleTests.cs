@@ -14,7 +14,7 @@ public sealed class BackupScheduleTests
         Theirs = Guid.NewGuid(),
         Fresh = Guid.NewGuid();
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void Pruning_that_is_killed_in_a_shared_store_takes_nothing_that_a_kept_moment_needs() =>
         Assert.All(Enumerable.Range(Effort.FirstSeed, Effort.Of(20, 1000)), seed => Assert.Null(Run(seed)));
 

@@ -11,6 +11,7 @@ using Xunit;
 namespace GrainDb.Engine.Tests.Planning;
 
 /// <summary>An operation that moves more ranges than can be written at once, while balancing is off.</summary>
+[OnlyInCi]
 public sealed class LargeOperationsTests
 {
     private const int Ranges = 4000;

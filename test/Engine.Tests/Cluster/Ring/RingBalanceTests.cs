@@ -22,7 +22,7 @@ public sealed class RingBalanceTests
         { "us-", 1 },
     };
 
-    [Theory]
+    [Theory, OnlyInCi]
     [MemberData(nameof(Families))]
     public void By_default_shares_are_within_a_tenth_of_the_weights_for_3_to_50_equal_nodes(string prefix, int first)
     {

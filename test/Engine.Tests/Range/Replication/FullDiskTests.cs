@@ -111,7 +111,7 @@ public sealed class FullDiskTests
         Assert.Equal(_written, _trio.Run(_leader.Retention.RaiseThresholdAsync(_written)));
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_full_follower_that_has_fallen_behind_gets_a_snapshot_without_the_garbage()
     {
         Fill("node3");

@@ -20,7 +20,7 @@ public sealed class ChangingKeyspaceTests : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(false)]
     [InlineData(true)]
     public void A_commit_in_a_deleted_keyspace_is_unknown_and_a_later_transaction_is_aborted(bool isPastDeadline)

@@ -115,7 +115,7 @@ public sealed class OneRequestTransactionTests : IDisposable
         Assert.Null(_cluster.Newest("ordered", "a"));
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -17,7 +17,7 @@ public sealed class ScanPlanTests
 
     private static readonly string[] Keys = ["a", "b", "c", "k", "l", "x", "y", "z"];
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData("ordered", false, true)]
     [InlineData("ordered", true, true)]
     [InlineData("hashed", false, true)]

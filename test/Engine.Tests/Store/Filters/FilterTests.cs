@@ -17,7 +17,7 @@ public sealed class FilterTests
     private static IEnumerable<Random> Seeds =>
         Enumerable.Range(Effort.FirstSeed, Effort.Of(25, 1500)).Select(seed => new Random(seed));
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_filter_and_each_plan_find_what_the_model_finds_and_in_its_order()
     {
         var byPlan = 0;

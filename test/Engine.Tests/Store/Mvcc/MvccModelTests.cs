@@ -58,7 +58,7 @@ public sealed class MvccModelTests
                 iter: Effort.Of(2, 60)
             );
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void Equals_the_model_with_many_blocks() =>
         ReplicaOperations
             .Steps(ManyKeys.Length, 1000, 6000)

@@ -9,6 +9,7 @@ namespace GrainDb.Engine.Tests.Mvcc;
 /// The upper part of a store is copied and removed, in slices, while the lower part is written and garbage is
 /// collected.
 /// </summary>
+[OnlyInCi]
 public sealed class MvccSplittingTests
 {
     [Fact]

@@ -109,7 +109,7 @@ public sealed class GarbageTests
         Assert.InRange(replica.Disk.UsedBytes, 200_000, 450_000);
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_checkpoint_without_a_flush_may_fail_at_any_operation()
     {
         var expected = DeletedUnderLargeTable().Content();

@@ -71,7 +71,7 @@ public sealed class LeaderOnRunsTests
         Assert.Null(taken.Answered().Failure);
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(1)]
     [InlineData(3)]
     [InlineData(500)]

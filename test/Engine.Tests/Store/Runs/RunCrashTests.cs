@@ -46,7 +46,7 @@ public sealed class RunCrashTests
         return replica;
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [MemberData(nameof(Cases))]
     public void A_job_may_fail_at_any_operation(string job, DiskFault fault)
     {

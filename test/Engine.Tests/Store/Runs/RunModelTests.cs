@@ -21,7 +21,7 @@ public sealed class RunModelTests
             new History(seed).Run();
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(nameof(RunFaults.EarlyTombstoneDrop))]
     [InlineData(nameof(RunFaults.NewestThreshold))]
     [InlineData(nameof(RunFaults.MissingIsAbsent))]

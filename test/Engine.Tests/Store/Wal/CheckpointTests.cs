@@ -153,7 +153,7 @@ public sealed class CheckpointTests
         Assert.Equal(["five"], Blocks(reader));
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_crash_at_every_byte_and_operation_of_a_checkpoint_leaves_the_last_one_or_the_new_one()
     {
         var whole = Prepared();

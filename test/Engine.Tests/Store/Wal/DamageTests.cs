@@ -14,7 +14,7 @@ public sealed class DamageTests
     private static readonly int[] BatchSizes = [1, 5, 9, 2, 20, 3, 18, 7, 12, 20, 1, 16, 4];
     private static readonly int Stride = Effort.Of(3, 1);
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void Any_flipped_bit_of_a_closed_log_is_harmless_or_reported()
     {
         var (harmless, reported) = (0, 0);

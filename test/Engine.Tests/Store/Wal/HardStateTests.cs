@@ -28,7 +28,7 @@ public sealed class HardStateTests
         Assert.Equal(Text(State(5)), Text(Open(disk.AfterPowerLoss(CrashOutcome.LoseUnsynced)).Read()));
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_crash_at_every_byte_and_operation_leaves_the_acknowledged_state_or_the_one_under_way()
     {
         var whole = Prepared();

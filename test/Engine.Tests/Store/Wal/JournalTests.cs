@@ -78,7 +78,7 @@ public sealed class JournalTests
         );
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_power_cut_at_any_operation_loses_nothing() => Assert.InRange(CutPowerEverywhere(), 100, 1000);
 
     [Theory]
@@ -119,7 +119,7 @@ public sealed class JournalTests
     }
 
     /// <summary>The first process is killed, so the replay also meets bytes that only the system's cache has.</summary>
-    [Fact]
+    [Fact, OnlyInCi]
     public void A_power_cut_in_the_middle_of_a_replay_loses_nothing()
     {
         var cuts = 0;
@@ -138,7 +138,7 @@ public sealed class JournalTests
         Assert.True(cuts > 150, $"{cuts}");
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void After_any_failed_operation_the_logs_open_again_and_lose_nothing()
     {
         for (var (at, isMet) = (0, true); isMet; at++)
@@ -276,7 +276,7 @@ public sealed class JournalTests
         rig.AssertWhole(0, alone);
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(Node, AbsenceKind.NotFound)]
     [InlineData(Node, AbsenceKind.Failing)]
     [InlineData(Node, AbsenceKind.MountPoint)]

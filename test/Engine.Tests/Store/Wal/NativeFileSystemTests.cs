@@ -254,7 +254,7 @@ public sealed class NativeFileSystemTests : IDisposable
     }
 
     /// <summary>The case in which .NET's own flush returns normally.</summary>
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData("fdatasync")]
     [InlineData("pwrite64")]
     public Task An_error_injected_into_a_system_call_breaks_the_log(string call) =>

@@ -23,11 +23,11 @@ public sealed class OutageTests
     [Fact]
     public void Checkpoints_stay_valid() => Check(Filled(), ReadLog);
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void An_interrupted_snapshot_is_completed() =>
         CheckAfterEachCrash(disk => TestLog.Open(disk).InstallSnapshot(50, 2, 50 << 16, "snapshot"));
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void An_interrupted_truncation_is_completed() =>
         CheckAfterEachCrash(disk => TestLog.Open(disk).TruncateSuffix(new(4)));
 

@@ -55,7 +55,7 @@ public sealed class ParkedTailTests : IDisposable
         _rig.AssertWhole(disk);
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(Node)]
     [InlineData(First)]
     public void A_directory_that_is_away_for_any_calls_of_a_start_loses_nothing(string directory)

@@ -55,7 +55,7 @@ public sealed class ReplacementCrashTests
         }
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [MemberData(nameof(Replacements))]
     public void Before_every_operation_and_before_every_operation_of_the_recovery(Replacement replacement)
     {

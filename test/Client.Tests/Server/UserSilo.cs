@@ -1,0 +1,88 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+
+namespace GrainDb.Server.Tests;
+
+/// <summary>A silo as a user builds it, with the node <c>a</c>.</summary>
+[CollectionDefinition(nameof(UserSilo))]
+public sealed class UserSilo : ICollectionFixture<UserSilo>, IAsyncLifetime
+{
+    private readonly TemporaryDirectory _data = new();
+    private IHost? _host;
+    private Task? _stopped;
+
+    public int Port { get; } = TestPorts.Take();
+
+    public int HttpPort { get; } = TestPorts.Take();
+
+    /// <summary>The silo whose cluster this one joins; null for a new cluster.</summary>
+    public UserSilo? Primary { get; init; }
+
+    public Action<GrainDbOptions>? Configure { get; init; }
+
+    public FatalErrors FatalErrors { get; } = new();
+
+    public LocalDatabase Db => Get<LocalDatabase>();
+
+    public T Get<T>()
+        where T : notnull => _host!.Services.GetRequiredService<T>();
+
+    /// <summary>Does not wait until the node is ready, because the first call has to.</summary>
+    public async ValueTask InitializeAsync()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
+
+        // As in the environment Development.
+        builder.ConfigureContainer(
+            new DefaultServiceProviderFactory(
+                new ServiceProviderOptions { ValidateOnBuild = true, ValidateScopes = true }
+            )
+        );
+        builder.UseOrleans(silo =>
+            silo.UseLocalhostClustering(
+                    Port,
+                    gatewayPort: 0,
+                    new IPEndPoint(IPAddress.Loopback, (Primary ?? this).Port)
+                )
+                .ConfigureServices(services =>
+                    services
+                        .AddSingleton<IFatalErrorHandler>(FatalErrors)
+                        .AddSingleton<WrittenLog>()
+                        .AddSingleton<ILoggerProvider>(provider => provider.GetRequiredService<WrittenLog>())
+                        .AddSingleton<SavedGrains>()
+                        .AddSingleton<LongCall>()
+                        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>
+                            provider.GetRequiredService<LongCall>()
+                        )
+                )
+                .AddGrainDb(options =>
+                {
+                    (options.Node, options.DataDirectory, options.Bootstrap) = ("a", _data.Path, ["a"]);
+                    (options.HttpPort, options.Timeout) = (HttpPort, TimeSpan.FromSeconds(60));
+                    Configure?.Invoke(options);
+                })
+                .Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Hanging.Limit)
+                .Configure<ConnectionOptions>(options => options.OpenConnectionTimeout = Hanging.Limit)
+                .Configure<SiloOptions>(options => options.SiloName = "the-name-of-the-node-wins")
+        );
+        _host = builder.Build();
+        await _host.StartAsync().WaitAsync(Hanging.Limit);
+    }
+
+    public Task StopAsync() => _stopped ??= _host!.StopAsync().WaitAsync(Hanging.Limit);
+
+    public async ValueTask DisposeAsync()
+    {
+        // Orleans cannot stop a silo whose start failed. It ends with the process.
+        if (_host is not null && Get<IHostApplicationLifetime>().ApplicationStarted.IsCancellationRequested)
+        {
+            await StopAsync();
+            _host.Dispose();
+        }
+
+        _data.Dispose();
+    }
+}
