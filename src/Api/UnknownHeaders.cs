@@ -27,6 +27,7 @@ internal sealed class UnknownHeaders(RequestDelegate next, TimeProvider time, IL
         KeyRequest.ContextHeader,
         KeyRequest.SessionHeader,
         KeyRequest.TimeoutHeader,
+        NotAfterHeader.Name,
         SagaRequest.ActorHeader
     );
 

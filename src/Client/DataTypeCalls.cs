@@ -58,15 +58,10 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
             json.WriteEndObject();
         }
 
-        return WriteAsync(
-            operation,
-            HttpMethod.Post,
-            key.PathBelow(Route, Keyspace),
-            body.WrittenMemory,
-            idempotencyKey,
-            context,
-            cancellationToken
-        );
+        var call = NewWrite(HttpMethod.Post, key.PathBelow(Route, Keyspace), body.WrittenMemory, idempotencyKey);
+        if (Type == Counter)
+            call.Incrementing(new(Keyspace, key));
+        return SendAsync(operation, call, context, cancellationToken);
     }
 
     /// <summary>
@@ -84,39 +79,23 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
     {
         if (await ReadAsync(key, cancellationToken) is not { } found)
             return false;
-        await WriteAsync(
-            "delete",
-            HttpMethod.Delete,
-            key.PathBelow("/v1/kv", Keyspace),
-            body: null,
-            idempotencyKey: null,
-            found.Context,
-            cancellationToken
-        );
+        var call = NewWrite(HttpMethod.Delete, key.PathBelow("/v1/kv", Keyspace), body: null, idempotencyKey: null);
+        await SendAsync("delete", call, found.Context, cancellationToken);
         return true;
     }
 
-    private async Task WriteAsync(
-        string operation,
-        HttpMethod method,
-        string path,
-        ReadOnlyMemory<byte>? body,
-        string? idempotencyKey,
-        string? context,
-        CancellationToken cancellationToken
-    )
+    /// <summary>
+    /// An idempotency key needs one certain replica. Only counters pay that price, because they would count a
+    /// repetition.
+    /// </summary>
+    private Call NewWrite(HttpMethod method, string path, ReadOnlyMemory<byte>? body, string? idempotencyKey) =>
+        Type == Counter
+            ? Call.Write(method, path, idempotencyKey, body, "application/json")
+            : Call.WriteAgain(method, path, body, "application/json");
+
+    private async Task SendAsync(string operation, Call call, string? context, CancellationToken cancellationToken)
     {
-        // An idempotency key needs one certain replica. Only counters pay that price, because they would count a
-        // repetition.
-        var call =
-            Type == Counter
-                ? Call.Write(method, path, idempotencyKey, body, "application/json")
-                : Call.WriteAgain(method, path, body, "application/json");
-        (
-            await Transport.SendAsync(
-                call.At(Level).With(Call.ContextHeader, context).Named(operation, Keyspace),
-                cancellationToken
-            )
-        ).Require();
+        call.At(Level).With(Call.ContextHeader, context).Named(operation, Keyspace);
+        (await Transport.SendAsync(call, cancellationToken)).Require();
     }
 }

@@ -20,6 +20,10 @@ public sealed class SetKeyspace
     public SetKeyspace At(EventualLevel level) => new(_calls with { Level = level });
 
     /// <summary>Adds elements.</summary>
+    /// <remarks>
+    /// If an attempt gets no answer, the client repeats it, and both can take effect. The first one then counts as a
+    /// concurrent addition, which wins over a removal. So an element that you remove right afterwards can return.
+    /// </remarks>
     /// <param name="key">The set.</param>
     /// <param name="elements">The elements.</param>
     /// <param name="cancellationToken">Ends the call.</param>

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -38,6 +39,8 @@ internal sealed class NodeAccess(
     public ISagaStore Sagas => services.GetRequiredService<ISagaStore>();
 
     public TimeProvider Time => services.GetRequiredService<TimeProvider>();
+
+    public HybridLogicalClock Clock => field ??= services.GetRequiredService<HybridLogicalClock>();
 
     public SiloReadiness Readiness => readiness;
 

@@ -177,6 +177,7 @@ public sealed class FailureTests(ClusterFixture fixture)
                 request.Headers.Remove("Idempotency-Key");
                 request.Headers.Remove("GrainDb-Idempotency-Lifetime");
                 request.Headers.Remove("GrainDb-Earlier-Unanswered");
+                request.Headers.Remove("GrainDb-Not-After");
             }
 
             Requests++;

@@ -62,6 +62,68 @@ public sealed class TransportTests : IDisposable
     }
 
     [Fact]
+    public async Task An_attempt_may_begin_until_its_timeout_by_the_time_of_the_last_commit()
+    {
+        var (wall, database) = (_time.GetUtcNow(), _time.GetUtcNow().AddSeconds(-30));
+        _script.Then(() => StoreAt(database)).Then(() => StoreAt(database.AddHours(-1), isReplay: true)).Then(Store);
+
+        await PutAsync();
+        _time.Advance(TimeSpan.FromSeconds(2));
+        await PutAsync();
+        await PutAsync();
+
+        Assert.Equal([wall.AddSeconds(5), database.AddSeconds(7), database.AddSeconds(7)], _script.NotAfter);
+
+        static HttpResponseMessage? StoreAt(DateTimeOffset commit, bool isReplay = false)
+        {
+            var answer = Store()!;
+            answer.Headers.Add("GrainDb-Commit-Timestamp", $"{commit.ToUnixTimeMilliseconds() << 16:x16}");
+            if (isReplay)
+                answer.Headers.Add("GrainDb-Idempotent-Replay", "true");
+            return answer;
+        }
+    }
+
+    [Fact]
+    public async Task An_untimely_last_attempt_does_not_hide_why_the_others_failed()
+    {
+        _script
+            .Then(() => Problem(HttpStatusCode.ServiceUnavailable, "unavailable", "notApplied", isRetryable: true))
+            .Always(() => Problem(HttpStatusCode.Conflict, "untimely_attempt", "notApplied", isRetryable: false));
+
+        Assert.Equal(("unavailable", Outcome.NotApplied), await FailAsync(PutAsync));
+    }
+
+    [Theory]
+    [InlineData("""{"family":"eventual"}""", "two")]
+    [InlineData("""{"family":"eventual","regions":["eu"]}""", "two")]
+    [InlineData("""{"family":"eventual","regions":["eu","us"]}""", "one")]
+    [InlineData("<html>", "one")]
+    public async Task An_increment_without_an_answer_goes_elsewhere_only_if_its_keyspace_has_one_region(
+        string keyspace,
+        string host
+    )
+    {
+        _script.Then(Break).Then(() => new(HttpStatusCode.OK) { Content = new StringContent(keyspace) }).Then(Store);
+
+        await _client.Counters("hits").IncrementAsync("n", cancellationToken: Ending);
+
+        Assert.Equal(["one", "two", host], _script.Seen.Select(request => request.Host));
+    }
+
+    [Fact]
+    public void An_increment_may_be_repeated_at_the_other_nodes_of_its_region()
+    {
+        var endpoints = new Endpoints(["http://eu1", "http://us1", "http://unknown", "http://eu2"], _time);
+        foreach (var endpoint in endpoints.All.Where(each => each.Address != "http://unknown"))
+            endpoints.Identify(endpoint, endpoint.Address, region: endpoint.Address[^3..^1]);
+        endpoints.Failed(endpoints.All[0]);
+
+        Assert.Same(endpoints.All[3], endpoints.Choose(among: new IncrementRoute(endpoints.All[0], "hits").Allows));
+        Assert.Same(endpoints.All[2], endpoints.Choose(among: new IncrementRoute(endpoints.All[2], "hits").Allows));
+    }
+
+    [Fact]
     public async Task A_request_that_took_effect_is_not_called_unknown_after_a_lost_answer()
     {
         const string Code = "idempotency_answer_dropped";
@@ -355,6 +417,9 @@ public sealed class TransportTests : IDisposable
 
         public List<string?> Lifetimes { get; } = [];
 
+        /// <summary>The latest time of each request; null for none.</summary>
+        public List<DateTimeOffset?> NotAfter { get; } = [];
+
         public Script Then(Func<HttpResponseMessage?> answer)
         {
             _answers.Enqueue(answer);
@@ -372,6 +437,11 @@ public sealed class TransportTests : IDisposable
             var body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
             Seen.Add((request.RequestUri!.Host, Header("Idempotency-Key"), Header("GrainDb-Timeout"), body));
             Lifetimes.Add(Header("GrainDb-Idempotency-Lifetime"));
+            NotAfter.Add(
+                Header("GrainDb-Not-After") is { } timestamp
+                    ? DateTimeOffset.FromUnixTimeMilliseconds(Convert.ToInt64(timestamp, 16) >> 16)
+                    : null
+            );
             if ((_answers.TryDequeue(out var answer) ? answer : _last)() is { } response)
                 return response;
             await Task.Delay(Timeout.Infinite, cancellationToken);

@@ -50,7 +50,10 @@ public sealed class RequestTests
         SeedSearch.Notices(
             error,
             seed,
-            each => RequestRun.One(each, Trace.None, hasClients)?.Contains(property, StringComparison.Ordinal) == true,
+            each =>
+                RequestRun
+                    .One(each, Trace.None, hasClients, racesLimits: false)
+                    ?.Contains(property, StringComparison.Ordinal) == true,
             step: RequestRun.Kinds
         );
     }

@@ -26,6 +26,7 @@ internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKey
             Kind = EventualWriteKind.Operate,
             Operation = CrdtBinder.Bind(body, request.Keyspace),
             Context = request.Context,
+            NotAfter = request.NotAfter,
         };
         var stamp = RequestHash.Stamp(request.IdempotencyKey, request.Keyspace.Name, write);
         var result = await store.WriteAsync(
@@ -83,11 +84,7 @@ internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKey
     private async ValueTask<EventualRequest> ReadAsync(HttpContext context, bool write)
     {
         var address = KeyAddress.Read(context, write, KeyRequest.Key64Parameter, Consistency.Parameter);
-        var keyspace = await directory.RequireAsync(
-            address.Keyspace,
-            KeyRequest.ReadTimeout(context.Request.Headers),
-            context.RequestAborted
-        );
+        var keyspace = await directory.RequireAsync(address.Keyspace, context);
         if (keyspace.Family != KeyspaceFamily.Eventual || !EventualRequest.IsCrdt(keyspace))
         {
             var actual =

@@ -316,6 +316,14 @@ internal static class ErrorTable
             "Repeat the request after the time in Retry-After. You then get the answer of the first one."
         ),
         NotApplied(
+            ErrorCode.UntimelyAttempt,
+            "untimely_attempt",
+            409,
+            "The attempt is outside its time",
+            "GrainDb-Not-After has passed, or is more than two minutes ahead. The member now has the database's time. "
+                + "If you still want the write, repeat it with a time that is derived from that."
+        ),
+        NotApplied(
             ErrorCode.IdempotencyMismatch,
             "idempotency_mismatch",
             422,

@@ -44,6 +44,9 @@ public sealed record Problem
     [Description("With snapshot_too_old: the oldest readable timestamp; absent when the keyspace was deleted.")]
     public string? GcThreshold { get; init; }
 
+    [Description("With untimely_attempt: the database's time, in RFC 3339.")]
+    public string? Now { get; init; }
+
     [Description(
         "With txn_conflict: the keys of the conflict, at most 100. With not_an_integer: "
             + "the keys whose values are not integers."

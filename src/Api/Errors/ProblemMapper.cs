@@ -93,6 +93,8 @@ internal static class ProblemMapper
 
         if (failure.Code is ErrorCode.SnapshotTooOld or ErrorCode.CursorCompacted && !failure.GcThreshold.IsZero)
             writer.WriteString("gcThreshold"u8, failure.GcThreshold.ToString());
+        if (failure.Code == ErrorCode.UntimelyAttempt)
+            writer.WriteString("now"u8, Rfc3339.Format(failure.Now));
         if (
             failure.Code == ErrorCode.TransactionConflict
             || (failure.Code == ErrorCode.NotAnInteger && failure.Keys.Count > 0)

@@ -23,6 +23,12 @@ internal static class IdempotencyDocs
         + "a check does not hold, the refusal is then stored for all attempts, and the answer has \"final\":true. "
         + "Any other refusal says nothing about the earlier attempt.";
 
+    private const string NotAfterText =
+        "An RFC 3339 time or a timestamp, at most two minutes ahead. After it, this attempt only gets the stored "
+        + "answer of its Idempotency-Key, and is otherwise refused with untimely_attempt. Send the time at which you "
+        + "stop waiting, so that a late attempt cannot undo later writes. It needs an Idempotency-Key, except in "
+        + "batches and in writes of one key without a lease.";
+
     private const string BesideIdText =
         "1 to 255 printable ASCII characters, with or without quotes. Choose a new random key for each request. "
         + "If the body has no id, the id is derived from this key. So a repetition returns the saga or order "
@@ -31,7 +37,11 @@ internal static class IdempotencyDocs
 
     public static TBuilder WithIdempotency<TBuilder>(this TBuilder builder)
         where TBuilder : IEndpointConventionBuilder =>
-        builder.WithIdempotency(KeyText).WithHeader(IdempotencyKey.LifetimeHeader, LifetimeText);
+        builder
+            .WithIdempotency(KeyText)
+            .WithHeader(IdempotencyKey.LifetimeHeader, LifetimeText)
+            .WithHeader(NotAfterHeader.Name, NotAfterText)
+            .WithErrors(ErrorCode.UntimelyAttempt);
 
     /// <summary>For routes whose writes have conditions or checks.</summary>
     public static TBuilder WithFinalRefusals<TBuilder>(this TBuilder builder)

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using GrainDb.Api.Access;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.AspNetCore.Http;
 
@@ -36,8 +37,16 @@ internal static class IdempotencyKey
     /// <exception cref="Interfaces.Errors.GrainDbException">
     /// The key is empty, too long, or not printable ASCII, or its lifetime is invalid.
     /// </exception>
-    public static SentKey? Read(HttpContext context)
+    public static SentKey? Read(HttpContext context) =>
+        Read(context, out var notAfter) ?? (notAfter.IsZero ? null : throw NotAfterHeader.NeedsKey);
+
+    /// <summary>Whether a request says that an earlier attempt had no answer.</summary>
+    public static bool FollowsUnanswered(IHeaderDictionary headers) => headers[UnansweredHeader] == "true";
+
+    /// <summary>Reads the key on a route that takes <see cref="NotAfterHeader"/> also without one.</summary>
+    public static SentKey? Read(HttpContext context, out Timestamp notAfter)
     {
+        notAfter = NotAfterHeader.Read(context.Request.Headers);
         var lifetime = Headers.Single(context.Request.Headers, LifetimeHeader) is { } text
             ? Duration.Read(LifetimeHeader, text, TimeSpan.FromSeconds(1), TransactionLimits.MaxIdempotencyLifetime)
             : TimeSpan.Zero;
@@ -69,6 +78,7 @@ internal static class IdempotencyKey
         )
         {
             FollowsUnanswered = followsUnanswered,
+            NotAfter = notAfter,
         };
     }
 

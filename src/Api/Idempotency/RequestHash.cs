@@ -75,6 +75,7 @@ internal sealed class RequestHash
             Lifetime = key.Lifetime,
             Scope = key.Scope,
             FollowsUnanswered = key.FollowsUnanswered,
+            NotAfter = key.NotAfter,
         };
 
     public RequestHash Add(string text) => Add(Encoding.UTF8.GetBytes(text));

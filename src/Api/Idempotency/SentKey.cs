@@ -8,4 +8,7 @@ internal sealed record SentKey(string Text, TimeSpan Lifetime, uint Scope)
 {
     /// <summary>See <see cref="Interfaces.Transactions.IdempotencyStamp.FollowsUnanswered"/>.</summary>
     public bool FollowsUnanswered { get; init; }
+
+    /// <summary>See <see cref="Interfaces.Transactions.IdempotencyStamp.NotAfter"/>.</summary>
+    public Interfaces.Keys.Timestamp NotAfter { get; init; }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keys;
 
@@ -16,14 +15,6 @@ internal static class AsOf
     /// timestamps.
     /// </summary>
     public static readonly TimeSpan MaxAhead = TimeSpan.FromHours(24) + TimeSpan.FromSeconds(1);
-
-    private static readonly string[] Formats =
-    [
-        "yyyy-MM-dd'T'HH:mm:ssK",
-        "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK",
-        "yyyy-MM-dd' 'HH:mm:ssK",
-        "yyyy-MM-dd' 'HH:mm:ss.FFFFFFFK",
-    ];
 
     /// <summary>Parses a snapshot; zero, which means now, for null.</summary>
     public static Timestamp Parse(string? text, TimeProvider time)
@@ -46,30 +37,9 @@ internal static class AsOf
 
     /// <summary>Parses both forms, without checking the bounds.</summary>
     public static bool TryParse(string text, out Timestamp timestamp) =>
-        Timestamp.TryParse(text, out timestamp) || TryParseTime(text, out timestamp);
+        Timestamp.TryParse(text, out timestamp) || Rfc3339.TryParse(text, out timestamp);
 
     /// <summary>Whether a snapshot is further ahead than timestamps can be.</summary>
     public static bool IsInFuture(Timestamp timestamp, TimeProvider time) =>
         timestamp.Milliseconds > time.GetUtcNow().Add(MaxAhead).ToUnixTimeMilliseconds();
-
-    private static bool TryParseTime(string text, out Timestamp timestamp)
-    {
-        timestamp = default;
-        var hasOffset =
-            text.EndsWith('Z') || text.EndsWith('z') || (text.Length > 6 && text[^6] is '+' or '-' && text[^3] == ':');
-        if (
-            !hasOffset
-            || !DateTimeOffset.TryParseExact(
-                text.ToUpperInvariant(),
-                Formats,
-                CultureInfo.InvariantCulture,
-                DateTimeStyles.None,
-                out var time
-            )
-            || time.ToUnixTimeMilliseconds() is < 0 or > Timestamp.MaxMilliseconds
-        )
-            return false;
-        timestamp = Timestamp.FromParts(time.ToUnixTimeMilliseconds(), ushort.MaxValue);
-        return true;
-    }
 }

@@ -33,7 +33,7 @@ internal sealed class BatchApi(
         var headers = context.Request.Headers;
         var exact = ExactValues.AreAsked(context, QueryParameters.Read(context, ExactValues.Parameter));
         KeyRequest.RefuseUnsupportedHeaders(headers);
-        var idempotencyKey = IdempotencyKey.Read(context);
+        var idempotencyKey = IdempotencyKey.Read(context, out var notAfter);
         var timeout = KeyRequest.ReadTimeout(headers);
         var session = SessionToken.Parse(Headers.Single(headers, KeyRequest.SessionHeader));
         if (Headers.Single(headers, Consistency.Header) is not null)
@@ -48,11 +48,14 @@ internal sealed class BatchApi(
         var steps = await _binder.BindAsync(operations, Caller.Of(context), deadline.Left, context.RequestAborted);
         if (idempotencyKey is not null)
             SetStamps(steps, idempotencyKey, body);
+        if (idempotencyKey is { FollowsUnanswered: true })
+            _binder.NoteLostKeys(operations, steps);
         var results = await new BatchRunner(
             store,
             eventual,
             states,
             steps,
+            notAfter,
             deadline,
             context.RequestAborted
         ).RunAsync();

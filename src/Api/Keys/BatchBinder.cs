@@ -38,6 +38,20 @@ internal sealed class BatchBinder(
         return steps;
     }
 
+    /// <summary>In a repeated batch, a write whose keyspace is gone may have taken effect before.</summary>
+    public void NoteLostKeys(IReadOnlyList<BatchOperation> operations, List<BatchStep> steps)
+    {
+        foreach (var (index, operation) in operations.Index())
+        {
+            if (
+                operation.Get is null
+                && steps[index].Failure is { Code: ErrorCode.KeyspaceNotFound }
+                && directory.FindLostKeys(BatchStep.KeyspaceOf(operation)) is { } lost
+            )
+                steps[index] = BatchStep.Refused(lost);
+        }
+    }
+
     private async ValueTask<(KeyspaceDescriptor? Keyspace, Failure? Failure)> FindAsync(
         string name,
         Caller? caller,

@@ -32,6 +32,7 @@ internal sealed class BatchRunner(
     IEventualStore eventual,
     IEventualStates states,
     IReadOnlyList<BatchStep> steps,
+    Timestamp notAfter,
     Deadline deadline,
     CancellationToken cancellationToken
 )
@@ -116,7 +117,7 @@ internal sealed class BatchRunner(
             var written = await store.WriteAsync(
                 step.Keyspace,
                 write,
-                new WriteOptions(WriteLevel.Quorum, step.Idempotency),
+                new WriteOptions(WriteLevel.Quorum, step.Idempotency) { NotAfter = notAfter },
                 left,
                 cancellationToken
             );
@@ -146,7 +147,10 @@ internal sealed class BatchRunner(
         {
             var written = await eventual.WriteAsync(
                 step.Keyspace,
-                write,
+                write with
+                {
+                    NotAfter = notAfter,
+                },
                 EventualLevels.DefaultOf(keyspace),
                 step.Idempotency,
                 left,

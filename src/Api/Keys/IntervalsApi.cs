@@ -118,7 +118,7 @@ internal sealed class IntervalsApi(IKeyValueStore store, ITransactionStore trans
         var page = await _deletion.StepAsync(
             request.Keyspace,
             query,
-            RequestHash.Stamp(request.IdempotencyKey, "POST /v1/delete", $"{hash:x16}", query.ResumeKey),
+            RequestHash.Stamp(request.KeyOfTransaction(), "POST /v1/delete", $"{hash:x16}", query.ResumeKey),
             asked => caller?.Sign(asked) ?? asked,
             request.Timeout,
             context.RequestAborted

@@ -133,6 +133,9 @@ public sealed record BatchResultRow(
     [Description("Of a refusal: true if it holds for all attempts with this Idempotency-Key. Otherwise absent.")]
     public bool? Final { get; init; }
 
+    [Description("With untimely_attempt: the database's time, in RFC 3339.")]
+    public string? Now { get; init; }
+
     [Description("Of a read: when the key expires, RFC 3339; absent for never.")]
     public string? ExpiresAt { get; init; }
 

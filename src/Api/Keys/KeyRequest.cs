@@ -13,13 +13,15 @@ namespace GrainDb.Api.Keys;
 /// <param name="Consistency">Of a read: what it must see.</param>
 /// <param name="Level">Of a write: how many replicas must store it.</param>
 /// <param name="IdempotencyKey">Of a write outside transactions; null for none.</param>
+/// <param name="NotAfter">Of a write outside transactions: the latest time to begin it; zero for none.</param>
 internal readonly record struct KeyRequest(
     KeyAddress Address,
     TimeSpan Timeout,
     Timestamp Session,
     ReadConsistency Consistency,
     WriteLevel Level,
-    Idempotency.SentKey? IdempotencyKey
+    Idempotency.SentKey? IdempotencyKey,
+    Timestamp NotAfter
 )
 {
     public const string Key64Parameter = "key64";
@@ -54,7 +56,8 @@ internal readonly record struct KeyRequest(
             session,
             write ? default : Keys.Consistency.OfRead(headers, address.Query, session),
             write ? Keys.Consistency.OfWrite(headers, address.Query) : default,
-            ReadIdempotencyKey(context, write, address.Transaction)
+            ReadIdempotencyKey(context, write, address.Transaction, out var notAfter),
+            notAfter
         );
     }
 
@@ -70,6 +73,10 @@ internal readonly record struct KeyRequest(
     /// Whether the client wants an explanation instead of the normal answer. Only some routes support this.
     /// </summary>
     public bool Explain => Query.Flag(ExplainParameter);
+
+    /// <summary>Returns the key of a write that runs as a transaction, which has no other place for its time.</summary>
+    public Idempotency.SentKey? KeyOfTransaction() =>
+        IdempotencyKey ?? (NotAfter.IsZero ? null : throw Idempotency.NotAfterHeader.NeedsKey);
 
     /// <summary>Refuses <c>explain=true</c> on routes that do not support it.</summary>
     public void RefuseExplain()
@@ -95,10 +102,16 @@ internal readonly record struct KeyRequest(
             );
     }
 
-    private static Idempotency.SentKey? ReadIdempotencyKey(HttpContext context, bool write, TransactionId transaction)
+    private static Idempotency.SentKey? ReadIdempotencyKey(
+        HttpContext context,
+        bool write,
+        TransactionId transaction,
+        out Timestamp notAfter
+    )
     {
         if (write && transaction.IsNone)
-            return Idempotency.IdempotencyKey.Read(context);
+            return Idempotency.IdempotencyKey.Read(context, out notAfter);
+        notAfter = Timestamp.Zero;
         Idempotency.IdempotencyKey.Refuse(
             context.Request.Headers,
             write ? "the writes take effect with the transaction's commit, which supports it." : "reads change nothing."

@@ -130,11 +130,7 @@ internal sealed class KeysApi(
     }
 
     private ValueTask<KeyspaceDescriptor> FindAsync(HttpContext context, KeyAddress address) =>
-        directory.RequireAsync(
-            address.Keyspace,
-            KeyRequest.ReadTimeout(context.Request.Headers),
-            context.RequestAborted
-        );
+        directory.RequireAsync(address.Keyspace, context);
 
     private ValueTask<WriteResult> WriteAsync(HttpContext context, KeyRequest request, KeyWrite write)
     {
@@ -146,7 +142,7 @@ internal sealed class KeysApi(
         return store.WriteAsync(
             request.Keyspace,
             write,
-            new WriteOptions(request.Level, stamp) { Regions = regions },
+            new WriteOptions(request.Level, stamp) { Regions = regions, NotAfter = request.NotAfter },
             request.Timeout,
             context.RequestAborted
         );

@@ -1,6 +1,8 @@
+using GrainDb.Api.Idempotency;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
+using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Keys;
 
@@ -13,9 +15,22 @@ internal static class KeyspaceFinder
         string name,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) =>
-        await directory.FindAsync(name, timeout, cancellationToken)
-        ?? throw BadInput.Of(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{name}'.");
+    ) => await directory.FindAsync(name, timeout, cancellationToken) ?? throw Missing(name);
+
+    /// <summary>The same for a request for one key, which may repeat a write to a keyspace that is gone.</summary>
+    public static async ValueTask<KeyspaceDescriptor> RequireAsync(
+        this IKeyspaceDirectory directory,
+        string name,
+        HttpContext context
+    )
+    {
+        var headers = context.Request.Headers;
+        if (await directory.FindAsync(name, KeyRequest.ReadTimeout(headers), context.RequestAborted) is { } keyspace)
+            return keyspace;
+        throw IdempotencyKey.FollowsUnanswered(headers) && directory.FindLostKeys(name) is { } lost
+            ? new GrainDbException(lost)
+            : Missing(name);
+    }
 
     /// <summary>The name of a conflict policy in the API.</summary>
     public static string NameOf(Interfaces.Eventual.ConflictPolicy policy) =>
@@ -29,4 +44,7 @@ internal static class KeyspaceFinder
             Interfaces.Eventual.ConflictPolicy.Register => "crdt:register",
             _ => throw new ArgumentOutOfRangeException(nameof(policy), policy, "Unknown policy."),
         };
+
+    private static GrainDbException Missing(string name) =>
+        BadInput.Of(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{name}'.");
 }

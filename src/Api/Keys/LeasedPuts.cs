@@ -39,7 +39,7 @@ internal sealed class LeasedPuts(ILeaseStore? store)
             lease,
             request.Keyspace,
             put,
-            RequestHash.Stamp(request.IdempotencyKey, request.Keyspace, put, lease),
+            RequestHash.Stamp(request.KeyOfTransaction(), request.Keyspace, put, lease),
             request.Timeout,
             context.RequestAborted
         );

@@ -75,6 +75,9 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
         var request = TransactionRequest.Read(context, refuseIdempotency: null);
         var key = IdempotencyKey.Read(context);
         var writes = await ReadWritesAsync(context, request);
+
+        // The transaction's id tells whether an earlier attempt has committed, whatever has become of its key.
+        key = key is { FollowsUnanswered: true } ? key with { FollowsUnanswered = false } : key;
         var stamp = RequestHash.Stamp(key, "POST /v1/txn/commit", request.Transaction.ToString());
         var result = await transactions.WriteAndCommitAsync(
             request.Transaction,

@@ -69,6 +69,12 @@ internal sealed class Call
     /// <summary>Whether an attempt had an unknown outcome. It may lie in a node that hangs, and arrive later.</summary>
     public bool MayArriveAgain { get; set; }
 
+    /// <summary>The timestamp after which its present attempt must not begin; null for none.</summary>
+    public string? NotAfter { get; set; }
+
+    /// <summary>Whether it increments the counter <see cref="LeaderOf"/> (<see cref="IncrementRoute"/>).</summary>
+    public bool IsIncrement { get; private set; }
+
     private bool HasKey { get; init; }
 
     /// <summary>Whether the client drew its idempotency key, so that nobody repeats it after the time limit.</summary>
@@ -120,9 +126,9 @@ internal sealed class Call
         }.With("Idempotency-Key", idempotencyKey ?? Guid.NewGuid().ToString("N"));
 
     /// <summary>
-    /// A write of an eventual keyspace. Done twice it can leave the value there twice. If it reaches one replica much
-    /// later than the others, it can bring back a value that was replaced or removed. With an idempotency key it would
-    /// need one certain replica, and fail while that is down.
+    /// A write of an eventual keyspace. Done twice it can leave the value there twice. If one replica stores it
+    /// and then goes down, it can bring back a value that was replaced or removed meanwhile. With an idempotency key it
+    /// would need one certain replica, and fail while that is down.
     /// </summary>
     public static Call WriteAgain(
         HttpMethod method,
@@ -157,6 +163,15 @@ internal sealed class Call
     public Call Shareable(QualifiedKey? leaderOf = null)
     {
         (MayShare, LeaderOf) = (!(Body?.Length > Bundler.MaxCallBytes), leaderOf);
+        return this;
+    }
+
+    /// <summary>
+    /// Marks an increment. A counter has no leader, but the search for one tells the regions of the endpoints.
+    /// </summary>
+    public Call Incrementing(QualifiedKey counter)
+    {
+        (IsIncrement, LeaderOf) = (true, counter);
         return this;
     }
 
@@ -228,6 +243,8 @@ internal sealed class Call
         foreach (var (name, value) in _headers)
             write(to, name, value);
         write(to, "GrainDb-Timeout", Durations.Format(limit));
+        if (NotAfter is not null)
+            write(to, "GrainDb-Not-After", NotAfter);
         if (HasDrawnKey && repeatsFor is { } time)
             write(to, "GrainDb-Idempotency-Lifetime", Durations.Format(time + KeyMargin));
         if (HasKey && MayArriveAgain)

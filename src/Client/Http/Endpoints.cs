@@ -64,7 +64,8 @@ internal sealed class Endpoints
     /// Is chosen if it works, and is in the region of the nearest one. A node there finds out sooner than the client
     /// that another region is cut off.
     /// </param>
-    public Endpoint Choose(Endpoint? leader = null)
+    /// <param name="among">Limits the choice, and holds for at least one endpoint; null for all.</param>
+    public Endpoint Choose(Endpoint? leader = null, Predicate<Endpoint>? among = null)
     {
         lock (_lock)
         {
@@ -79,7 +80,8 @@ internal sealed class Endpoints
                 return leader;
             }
             var now = _time.GetUtcNow();
-            foreach (var endpoint in _ranked)
+            var ranked = among is null ? _ranked : Array.FindAll(_ranked, among);
+            foreach (var endpoint in ranked)
             {
                 if (endpoint.Rest == TimeSpan.Zero)
                     return endpoint;
@@ -92,7 +94,7 @@ internal sealed class Endpoints
 
             // All rest, as during an election: one is dead, and the others have answered 503. The dead one must not get
             // every attempt.
-            return _ranked[_rotation++ % _ranked.Length];
+            return ranked[_rotation++ % ranked.Length];
         }
     }
 

@@ -19,6 +19,7 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
     public const string TooManySiblings = "too_many_siblings";
     public const string TransactionConflict = "txn_conflict";
     public const string TransactionExpired = "txn_expired";
+    public const string UntimelyAttempt = "untimely_attempt";
 
     /// <summary>The keys that it is about.</summary>
     public IReadOnlyList<QualifiedKey> Keys { get; init; } = [];
@@ -28,6 +29,9 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
 
     /// <summary>Whether the database has stored the refusal, so that it holds for all attempts.</summary>
     public bool IsFinal { get; init; }
+
+    /// <summary>The database's time, if it has refused the attempt as untimely; otherwise null.</summary>
+    public DateTimeOffset? DatabaseTime { get; init; }
 
     /// <summary>How long the server asks to wait; zero when it does not.</summary>
     public TimeSpan RetryAfter { get; init; }
@@ -62,7 +66,8 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
                 [
                     .. (problem.Keys ?? []).Select(named => new QualifiedKey(named.Keyspace ?? "", named.ReadKey())),
                 ],
-                IsTemporary = problem.Retryable,
+                IsTemporary = problem.Retryable || code == UntimelyAttempt, // the next attempt has another time
+                DatabaseTime = problem.Now,
                 IsFinal = problem.Final,
                 RetryAfter = retryAfter,
                 IsOfEndpoint = isOfEndpoint && code != "index_not_ready", // every node would say that

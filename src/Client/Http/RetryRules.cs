@@ -23,6 +23,13 @@ internal static class RetryRules
             _ => false,
         };
 
+    /// <summary>
+    /// Returns the failure to report if the time runs out now. The last attempt has so little time that it can come too
+    /// late, and that must not hide why the attempts before it failed.
+    /// </summary>
+    public static Failure ReasonAfter(Failure last, Failure? before) =>
+        last.Code == Failure.UntimelyAttempt ? before ?? last : last;
+
     /// <summary>Whether a transaction certainly had no effect and can run again from its beginning.</summary>
     public static bool IsOverForTransaction(Failure failure) =>
         failure is { Outcome: Outcome.NotApplied, Code: Failure.TransactionConflict or Failure.TransactionExpired };

@@ -19,6 +19,7 @@ internal sealed class Transport : IDisposable
     private readonly Leaders? _leaders;
     private readonly Dictionary<Endpoints.Endpoint, Bundler> _bundlers;
     private readonly TimeProvider _time;
+    private readonly DatabaseClock _clock;
 
     /// <summary>Never disposed, because calls still look at its token afterwards. It has no timer.</summary>
     private readonly CancellationTokenSource _disposed = new();
@@ -35,6 +36,7 @@ internal sealed class Transport : IDisposable
             ? _endpoints.All.ToDictionary(endpoint => endpoint, endpoint => new Bundler(endpoint.Address, _http, time))
             : [];
         _time = time;
+        _clock = new(time);
         Timeout = options.Timeout;
     }
 
@@ -102,12 +104,22 @@ internal sealed class Transport : IDisposable
         var isUnknown = call.IsWrite && call.MayArriveAgain;
         var left = Timeout;
         var range = call.LeaderOf is { } key ? _leaders?.Find(key) : null;
+        IncrementRoute? route = null;
+        Failure? reason = null;
         for (var attempts = 1; ; attempts++)
         {
-            // An unanswered attempt may lie in a node that hangs, and run much later: ask for the full guarantee.
             var limit = RetryRules.LimitAttempt(left, _endpoints.Count > 1);
-            var endpoint = call.SentTo = attempts == 1 ? ChooseFirst(call, range?.Leader) : Choose();
+            var endpoint = call.SentTo = attempts == 1 ? ChooseFirst(call, range?.Leader) : ChooseAgain(route);
+
+            // The id of an interactive transaction already lets it commit only once, and only until its deadline.
+            long? sent = call is { IsWrite: true, IsInTransaction: false } ? _clock.Elapsed : null;
+            call.NotAfter = sent is null ? null : _clock.EndOf(sent.Value, limit);
+
+            // An unanswered attempt may lie in a node that hangs, and nodes before 0.6.0 run it however late it is. So
+            // ask for the full guarantee of the key.
             var answer = await TryAsync(endpoint, call, limit, isUnknown ? null : Timeout, cancellationToken);
+            if (sent is not null)
+                _clock.Learn(answer, sent.Value);
             range?.Learn(answer);
             if (answer.Failure is not { } failure)
                 return answer;
@@ -117,13 +129,20 @@ internal sealed class Transport : IDisposable
             call.MayShare &= attempts < _endpoints.Count; // a proxy may fail only bundles
             call.MayArriveAgain |= failure.Outcome == Outcome.Unknown;
             isUnknown |= call.IsWrite && failure.Outcome == Outcome.Unknown;
+            reason = RetryRules.ReasonAfter(failure, reason);
+            if (call.IsIncrement && isUnknown)
+            {
+                route ??= new(endpoint, call.LeaderOf!.Value.Keyspace);
+                await route.WidenAsync(this, _endpoints, Timeout - _time.GetElapsedTime(began), cancellationToken);
+            }
+
             var pause = RetryRules.PauseAfter(failure, attempts, _endpoints.Count);
             var mayWait = _time.GetElapsedTime(began) + pause < Timeout;
             if (mayWait && pause > TimeSpan.Zero)
                 await PauseAsync(pause, cancellationToken);
             left = Timeout - _time.GetElapsedTime(began);
             if (!mayWait || left <= TimeSpan.Zero)
-                throw new GrainDbException(RetryRules.Conclude(failure, call, isUnknown));
+                throw new GrainDbException(RetryRules.Conclude(reason, call, isUnknown));
             ClientInstruments.CountRetry(call.Operation, call.Keyspace, failure);
         }
     }
@@ -268,6 +287,9 @@ internal sealed class Transport : IDisposable
 
     private Endpoints.Endpoint ChooseFirst(Call call, Endpoints.Endpoint? leader) =>
         call.Preferred is { Rest.Ticks: 0 } preferred ? preferred : Choose(leader);
+
+    private Endpoints.Endpoint ChooseAgain(IncrementRoute? route) =>
+        route is null ? Choose() : _endpoints.Choose(among: route.Allows);
 
     private Endpoints.Endpoint Choose(Endpoints.Endpoint? leader = null)
     {

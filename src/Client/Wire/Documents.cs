@@ -13,7 +13,8 @@ internal sealed record ProblemDocument(
     string? Detail,
     bool Retryable,
     List<RowDocument>? Keys,
-    bool Final
+    bool Final,
+    DateTimeOffset? Now
 );
 
 /// <summary>The kind of a keyspace.</summary>

@@ -20,6 +20,7 @@ internal sealed class ControlParts
         View = new(File, Routes, nodes, host.Clock, time, host.Log<RangeRouter>())
         {
             MaxScannedRows = host.Bounds.MaxScannedCatalogRows,
+            KeyGuarantee = host.Settings.Idempotency.Guarantee,
         };
         Catalog = host.Taps.Catalog(View);
         Requests = new(Catalog, time);
@@ -35,7 +36,7 @@ internal sealed class ControlParts
         Majorities = new(Catalog, nodes, Finder, Elections, options, time);
 
         var created = new KeyspaceReplicas(nodes, time);
-        KeyspaceJob = new(Requests, nodes, created, Router, Majorities, time, host.Log<KeyspaceJob>());
+        KeyspaceJob = new(Requests, nodes, created, Router, Majorities, host.Clock, time, host.Log<KeyspaceJob>());
         Keyspaces = new(nodes, Requests, KeyspaceJob, created, Majorities, host.Storage.Wal, host.Clock, time);
 
         Formation = new(host.Settings, replicas.Storage, nodes, host.Time);

@@ -2,6 +2,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Grains.Node;
@@ -20,4 +21,6 @@ internal sealed class KeyspaceDirectory(MetaRequests requests, CatalogCache cata
         catalog.Current?.FindActive(name) is { } map
             ? new(node.Name, node.Region, map.Ranges, range => host.FindLeader(range) is not null)
             : null;
+
+    public Failure? FindLostKeys(string name) => catalog.FindLostKeys(name);
 }

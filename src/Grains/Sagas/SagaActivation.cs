@@ -226,6 +226,9 @@ internal sealed class SagaActivation(
             var (failure, isRepeated) = await log.FindRepeatedAsync(Id, idempotency, budget.Left);
             if (failure is not null || isRepeated)
                 return failure is null ? Warned(View(isRepeated: true)) : SagaAnswer.Failed(failure);
+
+            // The lookup has found the attempt in time. The saga's log must not refuse it after its steps are settled.
+            idempotency = idempotency with { NotAfter = default };
         }
 
         if (await SettleAsync(command, payload, budget.Left) is { } unsettled)

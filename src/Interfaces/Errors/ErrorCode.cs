@@ -194,4 +194,10 @@ public enum ErrorCode
 
     /// <summary>The order of a query needs an index that is being built, or is behind.</summary>
     IndexNotReady,
+
+    /// <summary>
+    /// The attempt came after the latest time that its sender allowed, or that time is too far ahead. Nodes before
+    /// 0.6.0 never get this code, because they pass no such time on.
+    /// </summary>
+    UntimelyAttempt,
 }

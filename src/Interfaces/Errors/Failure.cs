@@ -49,6 +49,10 @@ public sealed record Failure(
     [Id(9)]
     public bool IsFinal { get; init; }
 
+    /// <summary>For <see cref="ErrorCode.UntimelyAttempt"/>: the database's time when it refused the attempt.</summary>
+    [Id(10)]
+    public Timestamp Now { get; init; }
+
     /// <summary>Whether the same request can succeed later.</summary>
     public bool Retryable =>
         Code

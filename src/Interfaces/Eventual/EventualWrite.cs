@@ -55,4 +55,8 @@ public sealed record EventualWrite
     /// </summary>
     [Id(7)]
     public Keys.Timestamp ExpiresAt { get; init; }
+
+    /// <inheritdoc cref="Keys.WriteOptions.NotAfter"/>
+    [Id(8)]
+    public Keys.Timestamp NotAfter { get; init; }
 }

@@ -68,6 +68,9 @@ public readonly record struct WriteOptions(WriteLevel Level, IdempotencyStamp? I
 {
     /// <summary>With <see cref="WriteLevel.Regions"/>: how many regions must store it, the home included.</summary>
     public int Regions { get; init; }
+
+    /// <summary>Like <see cref="IdempotencyStamp.NotAfter"/>, also for a write without an idempotency key.</summary>
+    public Timestamp NotAfter { get; init; }
 }
 
 /// <summary>The reply of one replica to a request.</summary>

@@ -48,6 +48,10 @@ public sealed record RangeWrite([property: Id(0)] KeyWrite[] Writes, [property: 
     /// </summary>
     [Id(8)]
     public bool MayUseReserve { get; init; }
+
+    /// <inheritdoc cref="WriteOptions.NotAfter"/>
+    [Id(9)]
+    public Timestamp NotAfter { get; init; }
 }
 
 /// <summary>A read of one routing key.</summary>

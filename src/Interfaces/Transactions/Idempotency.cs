@@ -49,6 +49,14 @@ public sealed record IdempotencyStamp(
     /// </summary>
     [Id(6)]
     public bool FollowsUnanswered { get; init; }
+
+    /// <summary>
+    /// After this time the attempt only gets a stored result, and is otherwise refused with
+    /// <see cref="Errors.ErrorCode.UntimelyAttempt"/>. Zero for no limit. It is neither hashed nor stored, and nodes
+    /// before 0.6.0 ignore it.
+    /// </summary>
+    [Id(7)]
+    public Timestamp NotAfter { get; init; }
 }
 
 /// <summary>The stored result of a request with an idempotency key.</summary>

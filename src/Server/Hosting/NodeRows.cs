@@ -290,6 +290,12 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
         TransactResult? unknown = null;
         for (var round = 0; ; round++)
         {
+            // An attempt that lies in a paused node must not begin after the range has forgotten its brief key.
+            if (request.Idempotency is { } key)
+                request = request with
+                {
+                    Idempotency = key with { NotAfter = Node.Clock.Now().Add(budget.Left + Node.Clock.MaxOffset) },
+                };
             var result = await Node.Transactions.TransactAsync(request, budget.Left, cancellationToken);
             if (result is { Failure: null, Committed: false, IsFinal: false })
                 return unknown ?? result;
@@ -305,7 +311,7 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
             }
 
             if (
-                failure is { Outcome: Outcome.NotApplied, Retryable: false }
+                failure is { Outcome: Outcome.NotApplied, Retryable: false, Code: not ErrorCode.UntimelyAttempt }
                 || !await budget.TryPauseAsync(Shared.Backoff.After(round), cancellationToken)
             )
                 return unknown ?? result;

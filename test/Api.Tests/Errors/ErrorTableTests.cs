@@ -43,6 +43,7 @@ public sealed class ErrorTableTests
     [InlineData("txn_expired", 410, "notApplied")]
     [InlineData("txn_too_large", 413, "notApplied")]
     [InlineData("idempotency_in_progress", 409, "notApplied")]
+    [InlineData("untimely_attempt", 409, "notApplied")]
     [InlineData("idempotency_mismatch", 422, "notApplied")]
     [InlineData("not_an_integer", 409, "notApplied")]
     [InlineData("too_many_siblings", 409, "notApplied")]

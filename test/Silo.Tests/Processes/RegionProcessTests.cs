@@ -1,4 +1,5 @@
 using System.Net;
+using GrainDb.Client;
 using GrainDb.Silo.Tests.Membership;
 using Xunit;
 
@@ -61,6 +62,40 @@ public sealed class RegionProcessTests : IDisposable
             ],
             process.Output.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal)
         );
+    }
+
+    [LongFact]
+    public async Task An_increment_whose_answer_is_lost_is_repeated_in_its_region_and_counts_once()
+    {
+        string[] arguments = ["--regions", "eu,us", "--region-delay", "40ms", "--http", "http://127.0.0.1:0"];
+        await using var process = GrainDbProcess.Start(_directory.Path, arguments);
+        var urls = await UrlsAsync(process, regions: 2);
+        var answered = new List<HttpRequestMessage>();
+        using var client = new GrainDbClient(
+            new GrainDbClientOptions
+            {
+                Endpoints = urls,
+                Timeout = TimeSpan.FromSeconds(60),
+                PreferNearest = false,
+                ConfigureHandler = handler => handler.ResponseHeaderEncodingSelector = LoseFirstIncrement,
+            }
+        );
+        await client.CreateKeyspaceInAsync("visits", ["eu", "us"], KeyspaceKind.Counters, Token);
+
+        await client.Counters("visits").IncrementAsync("home", cancellationToken: Token);
+
+        Assert.True(answered.Count > 1);
+        Assert.Single(answered.Select(request => request.RequestUri!.Port).Distinct());
+        Assert.Equal(1, await client.Counters("visits").At(EventualLevel.All).GetAsync("home", Token));
+        await StopAsync(process);
+
+        // The handler asks this for each header of an answer, so the server has done its work by then.
+        System.Text.Encoding? LoseFirstIncrement(string header, HttpRequestMessage request)
+        {
+            if (request.Method == HttpMethod.Post && !answered.Contains(request))
+                answered.Add(request);
+            return answered is [var first] && first == request ? throw new IOException("The answer is lost.") : null;
+        }
     }
 
     [LongFact]

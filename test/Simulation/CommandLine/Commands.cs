@@ -11,6 +11,7 @@ using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Eventual;
@@ -163,6 +164,7 @@ internal static class Commands
             control is not null
                 ?
                 [
+                    typeof(AttemptFaults),
                     typeof(ControlFaults),
                     typeof(FailoverFaults),
                     typeof(ParticipantFaults),
@@ -174,7 +176,8 @@ internal static class Commands
                     typeof(ReplicationFaults),
                     typeof(StorageFaults),
                 ]
-            : isEventual ? [typeof(EventualFaults), typeof(IdempotencyFaults), typeof(JournalFaults)]
+            : isEventual
+                ? [typeof(AttemptFaults), typeof(EventualFaults), typeof(IdempotencyFaults), typeof(JournalFaults)]
             :
             [
                 typeof(ReplicationFaults),

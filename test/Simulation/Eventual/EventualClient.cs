@@ -13,7 +13,12 @@ namespace GrainDb.Simulation.Eventual;
 /// One client: reads and writes a few keys through any node, with the contexts that it was given, and records what it
 /// was told.
 /// </summary>
-internal sealed class EventualClient(SimulatedCluster cluster, EventualHistory history, ClientProcess process)
+internal sealed class EventualClient(
+    SimulatedCluster cluster,
+    EventualHistory history,
+    ClientProcess process,
+    LateAttempts late
+)
 {
     public static readonly string[] Keys = ["a", "b", "c", "d"];
 
@@ -205,7 +210,7 @@ internal sealed class EventualClient(SimulatedCluster cluster, EventualHistory h
             history.Increment(key, by, isKnown: result is { Failure: null });
     }
 
-    private Task<EventualWriteResult?> SendAsync(
+    private async Task<EventualWriteResult?> SendAsync(
         string node,
         EventualWrite write,
         EventualLevel level,
@@ -213,9 +218,22 @@ internal sealed class EventualClient(SimulatedCluster cluster, EventualHistory h
     )
     {
         var (timeout, none) = (AnyTimeout(), CancellationToken.None);
-        return process.CallAsync(node, $"{write.Kind} {Encoding.UTF8.GetString(write.Key.Span)}", timeout, there =>
-            there.Node.Partitions.Router.WriteAsync(EventualKeyspace.Name, write, level, stamp, timeout, none)
+        var what = $"{write.Kind} {Encoding.UTF8.GetString(write.Key.Span)}";
+        late.Keep(what, async (there, notAfter, limit) =>
+        {
+            var (router, again) = (there.Node.Partitions.Router, write with { NotAfter = notAfter });
+            var written = await router.WriteAsync(EventualKeyspace.Name, again, level, null, limit, none);
+            return (written.Failure, written.Version);
+        });
+        var sent = write with { NotAfter = late.DrawLimit(timeout) };
+        var result = await process.CallAsync(node, what, timeout, there =>
+            there.Node.Partitions.Router.WriteAsync(EventualKeyspace.Name, sent, level, stamp, timeout, none)
         );
+
+        // A version lies above those that it replaces, which a clock that is ahead may have given.
+        if (result is { IsRepeated: false } && !sent.NotAfter.IsZero)
+            late.Judge(what, sent.NotAfter.Add(2 * _profile.WallOffset), result.Version);
+        return result;
     }
 
     private static CausalContext ContextOf(string key, ReadOnlyMemory<byte> encoded) =>

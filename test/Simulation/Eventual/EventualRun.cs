@@ -2,6 +2,7 @@ using System.Text;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Adversaries;
+using GrainDb.Simulation.Clients;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
@@ -67,6 +68,10 @@ internal static class EventualRun
         var (keyspace, history) = (new EventualKeyspace(cluster), new EventualHistory(world, profile));
         keyspace.Create(firstPlace: 1);
         BeginTroubles(cluster, maySqueeze: scenario is null && isTiny != false);
+
+        // Where clocks are an hour apart, most nodes would refuse every limit.
+        var racesLimits = isTiny != false && profile.Scenario == EventualScenario.None && !jumpsFar;
+        var late = new LateAttempts(cluster, racesLimits);
         var clients = Enumerable.Range(1, 4).Select(NewClient).ToList();
         clients.ForEach(client => client.Process.Start(client.RunAsync));
         var course = new EventualScenarios(cluster, keyspace, NewClient(0));
@@ -81,6 +86,7 @@ internal static class EventualRun
         var hasLost = profile.LosesDisks && course.LostDisks + course.LostJournals + logged[LoggedSetAside].Count() > 0;
         if (!cluster.HasFailed)
             Judge(cluster, keyspace, history, hasLost);
+        late.Deliver(mayTakeMinutes: isTiny != false);
         return new(
             seed,
             [.. world.Failures],
@@ -92,7 +98,7 @@ internal static class EventualRun
             logged[LoggedForgotten].Count()
         );
 
-        EventualClient NewClient(int number) => new(cluster, history, new(cluster, $"client{number}"));
+        EventualClient NewClient(int number) => new(cluster, history, new(cluster, $"client{number}"), late);
     }
 
     private static void BeginTroubles(SimulatedCluster cluster, bool maySqueeze)

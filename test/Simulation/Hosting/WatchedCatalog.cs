@@ -19,6 +19,8 @@ internal sealed class WatchedCatalog(SimulatedCluster cluster, NodeProcess node,
 
     public RangeDescriptor? Find(RangeId range) => view.Find(range);
 
+    public Failure? FindLostKeys(string name) => view.FindLostKeys(name);
+
     public Task<CatalogSnapshot> RefreshAsync(CancellationToken cancellationToken) =>
         view.RefreshAsync(cancellationToken);
 

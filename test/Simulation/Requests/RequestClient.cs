@@ -11,7 +11,7 @@ namespace GrainDb.Simulation.Requests;
 /// Sends one request after the other, each to any node, and notes the answers. It repeats only puts that have an
 /// idempotency key, and decides nothing: that is the work of the nodes.
 /// </summary>
-internal sealed class RequestClient(ClientProcess process, RequestHistory history)
+internal sealed class RequestClient(ClientProcess process, RequestHistory history, LateAttempts late)
 {
     private const int PageRows = 3;
 
@@ -53,11 +53,25 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
     private async Task PutAsync(TimeSpan timeout)
     {
         var write = history.Write(process.Name, SomePuts(most: 1));
+        var options = new WriteOptions { NotAfter = late.DrawLimit(timeout) };
+        late.Keep($"put {write}", async (node, notAfter, limit) =>
+        {
+            var put = await node.Requests.Keys.WriteAsync(
+                Data,
+                write.ToPut(),
+                new() { NotAfter = notAfter },
+                limit,
+                None
+            );
+            return (put.Failure, put.Version);
+        });
         var result = await process.CallAsync(process.AnyNode(), $"put {write}", timeout, node =>
-            node.Requests.Keys.WriteAsync(Data, write.ToPut(), default, timeout, None)
+            node.Requests.Keys.WriteAsync(Data, write.ToPut(), options, timeout, None)
         );
-        if (result is not null)
-            history.Answer(write, result.Failure, result.Version);
+        if (result is null)
+            return;
+        history.Answer(write, result.Failure, result.Version);
+        late.Judge($"put {write}", options.NotAfter, result.Version);
     }
 
     /// <summary>
@@ -73,12 +87,15 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
 
         async Task AttemptAsync(IdempotencyStamp sent)
         {
+            sent = sent with { NotAfter = late.DrawLimit(timeout) };
             await process.PauseUpToAsync(process.Any([0, 0.1]));
             var result = await process.CallAsync(process.AnyNode(), $"put {write}", timeout, node =>
                 node.Requests.Keys.WriteAsync(Data, write.ToPut(), new(WriteLevel.Quorum, sent), timeout, None)
             );
             if (result is { Failure: null or { IsFinal: true } })
                 history.Answer(write, result.Failure, result.Version);
+            if (result is { IsRepeated: false })
+                late.Judge($"put {write}", sent.NotAfter, result.Version);
         }
     }
 
@@ -126,8 +143,16 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
     private async Task TransactAsync(TimeSpan timeout)
     {
         var write = history.Write(process.Name, SomePuts(most: 3));
+        var request = late.DrawLimit(timeout) is { IsZero: false } end ? Limited(write, "now", end) : write.ToRequest();
+
+        // With a key that no range knows, like one that a busy range has forgotten.
+        late.Keep($"transact {write}", async (node, notAfter, limit) =>
+        {
+            var again = await node.Requests.OneRequest.RunAsync(Limited(write, "late", notAfter), limit, None);
+            return (again.Failure, again.Committed ? again.CommitTimestamp : Timestamp.Zero);
+        });
         var result = await process.CallAsync(process.AnyNode(), $"transact {write}", timeout, node =>
-            node.Requests.OneRequest.RunAsync(write.ToRequest(), timeout, None)
+            node.Requests.OneRequest.RunAsync(request, timeout, None)
         );
         if (result is null)
             return;
@@ -136,6 +161,12 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
         history.Answer(write, result.Failure, result.Committed ? result.CommitTimestamp : Timestamp.Zero);
         await FindOutAsync(write, timeout);
     }
+
+    private static TransactRequest Limited(AtomicWrite write, string attempt, Timestamp notAfter) =>
+        write.ToRequest() with
+        {
+            Idempotency = new($"{write.Puts[0].Value} {attempt}", RequestHash: 1, default) { NotAfter = notAfter },
+        };
 
     /// <summary>
     /// Reads some keys, and replaces the first of them. Each request goes to any node, and sometimes a rollback or a

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Simulation.Changes;
+using GrainDb.Simulation.Clients;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Leases;
@@ -18,10 +19,12 @@ internal static class RequestRun
     private const int Clients = 4;
 
     /// <summary>Returns the first broken property; null if all hold.</summary>
-    public static string? One(int seed, Trace trace) => One(seed, trace, hasClients: true);
+    public static string? One(int seed, Trace trace) => One(seed, trace, hasClients: true, racesLimits: true);
 
-    /// <summary>Without clients, a run has only the scenario of its kind.</summary>
-    public static string? One(int seed, Trace trace, bool hasClients)
+    /// <summary>
+    /// Without clients, a run has only the scenario of its kind. <see cref="LateAttempts"/> explains the limits.
+    /// </summary>
+    public static string? One(int seed, Trace trace, bool hasClients, bool racesLimits)
     {
         var world = new World(seed, trace);
         var kind = seed % Kinds;
@@ -46,9 +49,11 @@ internal static class RequestRun
             scenarios.JumpClocksAfterLostAnswer();
 
         feed.Start();
+        var late = new LateAttempts(cluster, racesLimits);
         if (hasClients)
-            Work(cluster, history);
+            Work(cluster, history, late);
         new RequestJudge(cluster, history, feed).Judge(before: kind == 7 ? scenarios.AskAfterDeadlines : null);
+        late.Deliver(mayTakeMinutes: racesLimits);
         return world.Failures.FirstOrDefault();
     }
 
@@ -61,11 +66,11 @@ internal static class RequestRun
             CrashPerFileOperation = kind < 5 && random.Next(3) == 0 ? 0.001 : 0,
         };
 
-    private static void Work(SimulatedCluster cluster, RequestHistory history)
+    private static void Work(SimulatedCluster cluster, RequestHistory history, LateAttempts late)
     {
         var clients = Enumerable
             .Range(1, Clients)
-            .Select(number => new RequestClient(new(cluster, $"client{number}"), history))
+            .Select(number => new RequestClient(new(cluster, $"client{number}"), history, late))
             .ToList();
         clients.ForEach(client => client.Start());
 

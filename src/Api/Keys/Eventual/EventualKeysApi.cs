@@ -38,6 +38,7 @@ internal sealed class EventualKeysApi(
             Context = request.Context,
             TimeToLive = expiry.TimeToLive,
             ExpiresAt = expiry.At,
+            NotAfter = request.NotAfter,
         };
 
         var result = await WriteAsync(context, request, write);
@@ -66,6 +67,7 @@ internal sealed class EventualKeysApi(
                 Key = request.Key,
                 Kind = EventualWriteKind.Delete,
                 Context = request.Context,
+                NotAfter = request.NotAfter,
             }
         );
         if (result.Failure is not null)

@@ -1,6 +1,7 @@
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using Microsoft.AspNetCore.Http;
 
@@ -14,6 +15,7 @@ namespace GrainDb.Api.Keys.Eventual;
 /// <param name="Level">How many replicas to wait for.</param>
 /// <param name="Context">The context of a write; empty for none.</param>
 /// <param name="IdempotencyKey">The idempotency key of a write; null for none.</param>
+/// <param name="NotAfter">The latest time to begin a write; zero for none.</param>
 internal readonly record struct EventualRequest(
     KeyspaceDescriptor Keyspace,
     byte[] Key,
@@ -21,7 +23,8 @@ internal readonly record struct EventualRequest(
     TimeSpan Timeout,
     EventualLevel Level,
     ReadOnlyMemory<byte> Context,
-    Idempotency.SentKey? IdempotencyKey
+    Idempotency.SentKey? IdempotencyKey,
+    Timestamp NotAfter
 )
 {
     /// <summary>Parses the headers of a request whose target is parsed already.</summary>
@@ -57,6 +60,7 @@ internal readonly record struct EventualRequest(
         // The token has no effect on eventual keyspaces. Accept it anyway, because clients may send it with every
         // request.
         SessionToken.Parse(Headers.Single(headers, KeyRequest.SessionHeader));
+        var notAfter = Timestamp.Zero;
         return new(
             keyspace,
             key,
@@ -71,7 +75,8 @@ internal readonly record struct EventualRequest(
                     states
                 )
                 : default,
-            write ? Idempotency.IdempotencyKey.Read(context) : null
+            write ? Idempotency.IdempotencyKey.Read(context, out notAfter) : null,
+            notAfter
         );
     }
 

@@ -34,6 +34,7 @@ internal sealed class CatalogSnapshot
         HadFirstKey = rows.HadFirstKey;
         RevokedKeys = rows.RevokedKeys;
         DeletedCommits = rows.DeletedCommits;
+        DeletedKeyspaces = rows.DeletedKeyspaces;
         BackupJobs = rows.BackupJobs;
         RestoredFrom = rows.RestoredFrom;
         RunningJob = rows.BackupJobs.Find(row => row.Job.State == BackupJobState.Running);
@@ -116,6 +117,8 @@ internal sealed class CatalogSnapshot
         public RevokedKeysRow RevokedKeys { get; set; } = new([]);
 
         public DeletedCommitsRow DeletedCommits { get; set; } = new([], Timestamp.Zero);
+
+        public DeletedCommitsRow DeletedKeyspaces { get; set; } = new([], Timestamp.Zero);
     }
 
     /// <summary>Version of the catalog row: grows with every change of anything in the catalog.</summary>
@@ -146,6 +149,9 @@ internal sealed class CatalogSnapshot
     public RevokedKeysRow RevokedKeys { get; }
 
     public DeletedCommitsRow DeletedCommits { get; }
+
+    /// <summary>When the last keyspaces were deleted (<see cref="LostKeys"/>).</summary>
+    public DeletedCommitsRow DeletedKeyspaces { get; }
 
     /// <summary>Operations that run, and the last that ended.</summary>
     public IReadOnlyList<OperationRow> Operations { get; }
@@ -416,6 +422,9 @@ internal sealed class CatalogSnapshot
                     break;
                 case "" when key == MetaRows.DeletedCommitsKey:
                     known.DeletedCommits = row.As<DeletedCommitsRow>();
+                    break;
+                case "" when key == MetaRows.DeletedKeyspacesKey:
+                    known.DeletedKeyspaces = row.As<DeletedCommitsRow>();
                     break;
                 case MetaRows.KeyspacePrefix:
                     known.Keyspaces.Add(row.As<KeyspaceRow>());

@@ -24,6 +24,9 @@ internal interface ICatalog
     /// <summary>The catalog's own range is known even without a view.</summary>
     RangeDescriptor? Find(RangeId range);
 
+    /// <inheritdoc cref="Interfaces.Keyspaces.IKeyspaceDirectory.FindLostKeys"/>
+    Failure? FindLostKeys(string name);
+
     /// <summary>A view that is at least as new as this call.</summary>
     Task<CatalogSnapshot> RefreshAsync(CancellationToken cancellationToken);
 

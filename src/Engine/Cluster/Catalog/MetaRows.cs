@@ -179,6 +179,7 @@ internal static class MetaRows
     public const string FirstKeyKey = "firstkey";
     public const string RevokedKeysKey = "revokedkeys";
     public const string DeletedCommitsKey = "deletedcommits";
+    public const string DeletedKeyspacesKey = "deletedkeyspaces";
 
     public static string KeyspaceKey(string name) => KeyspacePrefix + name;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
@@ -74,6 +75,9 @@ internal sealed class CatalogCache : ICatalog
     /// <summary>A catalog of at most so many rows is read whole after each change.</summary>
     public int MaxScannedRows { get; init; } = DefaultMaxScannedRows;
 
+    /// <summary>How long idempotency keys are guaranteed.</summary>
+    public TimeSpan KeyGuarantee { get; init; } = IdempotencyBounds.Default.Guarantee;
+
     /// <summary>Where the catalog is.</summary>
     public RangeDescriptor MetaRange => _store.Location;
 
@@ -99,6 +103,10 @@ internal sealed class CatalogCache : ICatalog
             : null;
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);
+
+    /// <remarks>If the clock's last timestamp is old, keys only count as lost for longer.</remarks>
+    public Failure? FindLostKeys(string name) =>
+        _current is { } view ? LostKeys.Find(view, name, _clock.Last.Add(-KeyGuarantee)) : null;
 
     /// <summary>Returns the id for a new write to any range; none while this node has no timestamps yet.</summary>
     public WriteId NewWriteId() => _clock.IsSettled ? new(_clock.Now(), _sender) : WriteId.None;

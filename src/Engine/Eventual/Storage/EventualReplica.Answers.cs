@@ -518,6 +518,8 @@ public sealed partial class EventualReplica
         if (WriteRefusal.CheckWrite(_clock) is { } ahead)
             return Failed(ahead);
         var now = _clock.Now();
+        if (NotAfter.Check(now, idempotency, write.NotAfter) is { } untimely)
+            return Failed(untimely);
         if (idempotency is not null && CheckCapacity(idempotency, now) is { } full)
             return Failed(full);
         if (

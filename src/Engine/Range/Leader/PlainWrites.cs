@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
@@ -28,6 +29,8 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
         var commit = _replica.Clock.Now();
         if (!request.Id.IsNone && FindOtherAttempt(request, commit) is { } known)
             return known;
+        if (NotAfter.Check(commit, request.Idempotency, request.NotAfter) is { } untimely)
+            return new(WriteResult.Failed(untimely));
         var writes = request.Writes;
         var mustLog = request is { IsRepetition: true, Id.IsNone: false } && !WriteIdFaults.UnloggedRefusal;
         var first = default(NewestVersion);

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -248,6 +249,8 @@ internal sealed class TransactionParticipant(
         if ((AdvanceToSnapshot(work) ?? FindChanged(work)) is { } refused)
             return PrepareResult.Failed(refused);
         var at = _replica.Clock.Now();
+        if (NotAfter.Check(at, work.Idempotency) is { } untimely)
+            return PrepareResult.Failed(untimely);
         if (work.Part is not null)
         {
             var state = new NewestState(_replica.Store, proposals.Overlay, at);
@@ -347,6 +350,8 @@ internal sealed class TransactionParticipant(
         var at = _replica.Clock.Now();
         if (CheckDeadline(work.Deadline, at) is { } late)
             return Committed(TooLate(work, late));
+        if (NotAfter.Check(at, work.Idempotency) is { } untimely)
+            return RangeCommitResult.Failed(untimely);
         if (leadership.Descriptor.Growth is { } growth && TakenKeys.MayBeAborted(growth, work.Transaction, work.Writes))
             return RangeCommitResult.Failed(TransactionConflicts.Refuse(ConflictReason.Aborted, BeganBeforeGrowth, []));
         if (
@@ -428,6 +433,8 @@ internal sealed class TransactionParticipant(
         }
 
         var at = _replica.Clock.Now();
+        if (transaction.Writes.Count > 0 && NotAfter.Check(at, transaction.Idempotency) is { } untimely)
+            return TransactResult.Failed(untimely);
         var state = new NewestState(_replica.Store, proposals.Overlay, at);
         if (_evaluation.Read(request, state, out var result) is { } failure)
             return TransactResult.Failed(failure);

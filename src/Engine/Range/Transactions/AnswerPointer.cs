@@ -46,5 +46,6 @@ internal readonly record struct AnswerPointer(int Write, TransactionId Transacti
         {
             Key = $"answer of {Transaction}",
             OtherKey = null,
+            FollowsUnanswered = false,
         };
 }

@@ -14,6 +14,10 @@ namespace GrainDb.Engine.Transactions;
 /// if its stamp is the one. To the range, and to nodes that know nothing of this, it is the stamp of another request:
 /// they refuse every later attempt. This class then fetches the stored refusal as that attempt's answer.
 /// </para>
+/// <para>
+/// If the stamp may have gone with a deleted keyspace, no refusal says anything about the earlier attempt, and the
+/// answer is that the outcome is unknown.
+/// </para>
 /// </summary>
 /// <param name="ranges">Stores refusals.</param>
 /// <param name="stamp">Of the request.</param>
@@ -36,6 +40,12 @@ internal sealed class FinalRefusal(
         {
             IsFinal = true,
         };
+
+    /// <summary>The keyspace that stores the stamp, with the keys that the request writes there.</summary>
+    private IGrouping<string, ReadOnlyMemory<byte>> Keys =>
+        field ??= written
+            .GroupBy(write => write.Keyspace, write => write.Key, StringComparer.Ordinal)
+            .MinBy(keys => keys.Key, StringComparer.Ordinal)!;
 
     /// <summary>Returns the keys of a transaction among which its stamp is stored.</summary>
     public static IEnumerable<(string Keyspace, ReadOnlyMemory<byte> Key)> KeysOf(TransactRequest request) =>
@@ -105,6 +115,9 @@ internal sealed class FinalRefusal(
             var result = await attempt();
             var isKeyTaken = result.Failure is { Code: ErrorCode.IdempotencyMismatch };
             var refusal = stamp.FollowsUnanswered ? encode(result) : null;
+            var isRefused = refusal is not null || result.Failure is { Outcome: Outcome.NotApplied };
+            if (stamp.FollowsUnanswered && isRefused && !isKeyTaken && ranges.FindLostKeys(Keys.Key) is { } lost)
+                return T.Failed(lost);
             if (refusal is null && !isKeyTaken)
                 return result;
 
@@ -138,10 +151,13 @@ internal sealed class FinalRefusal(
 
     private ValueTask<WriteResult> StoreAsync(byte[] answer, CancellationToken cancellationToken)
     {
-        var first = written
-            .GroupBy(write => write.Keyspace, write => write.Key, StringComparer.Ordinal)
-            .MinBy(keys => keys.Key, StringComparer.Ordinal)!;
-        var refusal = stamp with { RequestHash = RefusalCodec.HashOf(stamp.RequestHash), Answer = answer };
-        return ranges.StoreAsync(refusal, first.Key, [.. first], budget, cancellationToken);
+        // A refusal changes no data, so it may be stored at any time.
+        var refusal = stamp with
+        {
+            RequestHash = RefusalCodec.HashOf(stamp.RequestHash),
+            Answer = answer,
+            NotAfter = Timestamp.Zero,
+        };
+        return ranges.StoreAsync(refusal, Keys.Key, [.. Keys], budget, cancellationToken);
     }
 }

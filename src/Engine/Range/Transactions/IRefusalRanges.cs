@@ -1,4 +1,5 @@
 using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
@@ -15,4 +16,7 @@ internal interface IRefusalRanges
         TimeBudget budget,
         CancellationToken cancellationToken
     );
+
+    /// <inheritdoc cref="Interfaces.Keyspaces.IKeyspaceDirectory.FindLostKeys"/>
+    Failure? FindLostKeys(string name);
 }

@@ -138,7 +138,7 @@ internal sealed class KeyValueStore(
             );
     }
 
-    private static RangeWrite RequestOf(
+    private RangeWrite RequestOf(
         KeyWrite write,
         WriteOptions options,
         RangeDescriptor range,
@@ -151,7 +151,8 @@ internal sealed class KeyValueStore(
             Level = options is { Level: WriteLevel.Regions, Regions: 1 } ? WriteLevel.Quorum : options.Level,
             Regions = options.Regions,
             Patience = options.Level == WriteLevel.Quorum ? TimeSpan.Zero : budget.LeftForCallee,
-            Idempotency = options.Idempotency,
+            Idempotency = catalog.GuardRepetition(options.Idempotency, range.Keyspace),
+            NotAfter = options.NotAfter,
             Id = attempts.Id,
             IsRepetition = attempts.IsRepetition,
         };

@@ -3,6 +3,7 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
@@ -12,6 +13,8 @@ namespace GrainDb.Engine.Keys;
 /// <summary>Takes the refusals of <see cref="FinalRefusal"/> to the leaders of their ranges.</summary>
 internal sealed class RefusalRanges(CatalogCache catalog, RangeRouter router) : IRefusalRanges
 {
+    public Failure? FindLostKeys(string name) => catalog.FindLostKeys(name);
+
     public async ValueTask<WriteResult> StoreAsync(
         IdempotencyStamp refusal,
         string keyspace,

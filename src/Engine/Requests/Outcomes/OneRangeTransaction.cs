@@ -18,6 +18,7 @@ namespace GrainDb.Engine.Outcomes;
 /// </summary>
 internal sealed class OneRangeTransaction(
     CoordinatorContext context,
+    ICatalog catalog,
     RangeRouter router,
     TransactRequest request,
     TimeBudget budget
@@ -94,18 +95,12 @@ internal sealed class OneRangeTransaction(
         // A later keyspace of the same name does not know the earlier attempts.
         if (_state == State.InDoubt && _route?.Map.Keyspace.CreatedAt != _doubtedKeyspace)
             _route = null;
-        return _route is var (map, range)
-            ? router
-                .Leader(range.Id)
-                .TransactAsync(
-                    new RangeTransact(
-                        TransactRoute.ToRange(request, map),
-                        _id,
-                        TransactionDeadline.Of(_id),
-                        range.Generation
-                    )
-                )
-            : new(new TransactResult());
+        if (_route is not var (map, range))
+            return new(new TransactResult());
+        var sent = TransactRoute.ToRange(request, map, catalog.GuardRepetition(request.Idempotency, range.Keyspace));
+        return router
+            .Leader(range.Id)
+            .TransactAsync(new RangeTransact(sent, _id, TransactionDeadline.Of(_id), range.Generation));
     }
 
     private State WhileCertain(TransactResult result)

@@ -51,7 +51,7 @@ internal sealed class TransactDispatcher(
             request = request with { StoresDetails = true };
         var result =
             catalog.Current is { } snapshot && TransactRoute.Find(snapshot, request) is not null
-                ? await new OneRangeTransaction(context, router, request, budget).RunAsync(cancellationToken)
+                ? await new OneRangeTransaction(context, catalog, router, request, budget).RunAsync(cancellationToken)
                 : await new OneRequestTransaction(context, request).RunAsync(budget.Left, cancellationToken);
         if (writes && result.Committed)
             result = fence.Confirm(result);

@@ -51,10 +51,11 @@ internal static class TransactRoute
         }
     }
 
-    /// <summary>The request in routing keys.</summary>
-    public static TransactRequest ToRange(TransactRequest request, KeyspaceMap map) =>
+    /// <summary>The request in routing keys, with the stamp of this attempt.</summary>
+    public static TransactRequest ToRange(TransactRequest request, KeyspaceMap map, IdempotencyStamp? stamp) =>
         request with
         {
+            Idempotency = stamp,
             Checks =
             [
                 .. request.Checks.Select(check => check with { Keyspace = "", Key = map.RoutingKeyOf(check.Key) }),

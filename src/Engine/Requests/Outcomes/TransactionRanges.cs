@@ -77,17 +77,7 @@ internal sealed class TransactionRanges(
     public ValueTask<RangeCommitResult> CommitAsync(RangeId range, RangeCommit request, TimeSpan timeout) =>
         RunAsync(
             snapshot => snapshot.FindRange(range),
-            found =>
-                router
-                    .Leader(range)
-                    .CommitAsync(
-                        request.Work.Generation == found.Generation
-                            ? request
-                            : request with
-                            {
-                                Work = request.Work with { Generation = found.Generation },
-                            }
-                    ),
+            found => router.Leader(range).CommitAsync(request with { Work = WorkAt(found, request.Work) }),
             RequestKind.Step,
             timeout,
             CancellationToken.None,
@@ -99,17 +89,7 @@ internal sealed class TransactionRanges(
     public ValueTask<PrepareResult> PrepareAsync(RangeId range, RangePrepare request, TimeSpan timeout) =>
         RunAsync(
             snapshot => snapshot.FindRange(range),
-            found =>
-                router
-                    .Leader(range)
-                    .PrepareAsync(
-                        request.Work.Generation == found.Generation
-                            ? request
-                            : request with
-                            {
-                                Work = request.Work with { Generation = found.Generation },
-                            }
-                    ),
+            found => router.Leader(range).PrepareAsync(request with { Work = WorkAt(found, request.Work) }),
             RequestKind.Step,
             timeout,
             CancellationToken.None,
@@ -117,6 +97,13 @@ internal sealed class TransactionRanges(
             isShared: true,
             snapshot => PrepareResult.Failed(RefusalOfMissing(snapshot, range, request.Work.Transaction.Began))
         );
+
+    private TransactionWork WorkAt(RangeDescriptor range, TransactionWork work) =>
+        work with
+        {
+            Generation = range.Generation,
+            Idempotency = catalog.GuardRepetition(work.Idempotency, range.Keyspace),
+        };
 
     public async ValueTask<RangeDecision> DecideAsync(RangeId range, RangeDecide request, TimeSpan timeout)
     {

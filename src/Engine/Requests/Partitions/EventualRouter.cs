@@ -148,6 +148,8 @@ internal sealed class EventualRouter(
         while (route.Refusal is null)
         {
             var result = await AttemptAsync<T>(request, route, budget, cancellationToken);
+            if (route.Doubt is { } doubt && result.Failure is { Code: ErrorCode.UntimelyAttempt })
+                return T.Failed(doubt);
             if (!WriteForwarding.AllowsAnother(result.Failure))
                 return result;
             refused = refused is { Failure.Code: ErrorCode.RangeMoved } ? refused : result;
@@ -201,8 +203,9 @@ internal sealed class EventualRouter(
             return T.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no time is left"));
         if (request.Write is null && route.Candidates.Count > 0)
             budget = new(time, budget.Left / 2); // a silent replica must leave time for another
+        var stamp = route.Doubt is null ? request.Idempotency : NotAfter.OnlyLookUp(request.Idempotency!);
         object message = request.Write is { } write
-            ? new CoordinateWrite(route.Version, write, request.Level, request.Idempotency, budget.LeftForCallee)
+            ? new CoordinateWrite(route.Version, write, request.Level, stamp, budget.LeftForCallee)
             : new CoordinateRead(route.Version, request.Key, request.Level, budget.LeftForCallee);
         try
         {
@@ -228,7 +231,7 @@ internal sealed class EventualRouter(
     {
         var missing = await CheckKeyspaceAsync(request.Keyspace, budget.Left, cancellationToken);
         if (missing is not null || partitions.Find(request.Keyspace, request.Key) is not { } partition)
-            return new() { Refusal = missing ?? Missing(request.Keyspace) };
+            return new() { Refusal = FindLostKeys(request) ?? missing ?? Missing(request.Keyspace) };
         var (configuration, region, level) = (partition.Configuration, ServingRegion(partition), request.Level);
         if ((LevelFailure(level, configuration) ?? RegionFailure(configuration, region, level)) is { } refusal)
             return new() { Refusal = refusal };
@@ -238,8 +241,31 @@ internal sealed class EventualRouter(
         var candidates = new Queue<ReplicaDescriptor>(WriteForwarding.Candidates(replicas, nodes.Self, nodes.IsUp));
         return candidates.Count > 0
             ? new(partition.Range.Id, configuration.Version, candidates)
+            {
+                Doubt = FindLostKeys(request) ?? FindOtherRegion(request, configuration, region),
+            }
             : new() { Refusal = request.Write is null ? NoneAlive : WriteForwarding.NoReplica };
     }
+
+    private Failure? FindLostKeys(Request request) =>
+        request.IsRepetition ? catalog.FindLostKeys(request.Keyspace) : null;
+
+    /// <summary>
+    /// A node whose region has no replicas chooses among the other regions by their distance and health. So an earlier
+    /// attempt of an increment may have gone to another region than this one does, and would count as well.
+    /// </summary>
+    private Failure? FindOtherRegion(Request request, PartitionConfiguration configuration, string serving) =>
+        request is { IsRepetition: true, Write.Operation.Action: CrdtAction.Increment }
+        && serving != nodes.Region
+        && configuration.All.Any(replica => configuration.RegionOf(replica.Node) != serving)
+        && !AttemptFaults.RepeatInAnyRegion
+            ? Failure.Unknown(
+                ErrorCode.OutcomeUnknown,
+                $"region {serving} does not know this increment, but an earlier attempt may have reached another "
+                    + $"region, because region {nodes.Region} has no replicas of '{request.Keyspace}'. "
+                    + "This attempt did nothing"
+            )
+            : null;
 
     /// <summary>Looks the keyspace up if the view lacks it. Returns why it cannot be used, or null.</summary>
     private async ValueTask<Failure?> CheckKeyspaceAsync(
@@ -304,7 +330,10 @@ internal sealed class EventualRouter(
         EventualLevel Level,
         EventualWrite? Write = null,
         IdempotencyStamp? Idempotency = null
-    );
+    )
+    {
+        public bool IsRepetition => Idempotency is { FollowsUnanswered: true };
+    }
 
     /// <summary>The replicas of one configuration that are still to be asked, or only why none can be.</summary>
     private readonly record struct Route(
@@ -312,5 +341,12 @@ internal sealed class EventualRouter(
         long Version,
         Queue<ReplicaDescriptor> Candidates,
         Failure? Refusal = null
-    );
+    )
+    {
+        /// <summary>
+        /// Set if these replicas may not know of an earlier attempt that took effect. They then only look the
+        /// idempotency key up, and this is the answer if they do not have it.
+        /// </summary>
+        public Failure? Doubt { get; init; }
+    }
 }

@@ -167,6 +167,8 @@ public sealed class FinalRefusalTests
 
     private sealed class OneRange(FinalRefusalTests test) : IRefusalRanges
     {
+        public Failure? FindLostKeys(string name) => null;
+
         public ValueTask<WriteResult> StoreAsync(
             IdempotencyStamp refusal,
             string keyspace,

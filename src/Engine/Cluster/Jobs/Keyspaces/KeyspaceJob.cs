@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Planning;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -30,6 +31,7 @@ internal sealed partial class KeyspaceJob(
     KeyspaceReplicas replicas,
     IRangeCloser closer,
     MajorityCheck majorities,
+    HybridLogicalClock clock,
     TimeProvider time,
     ILogger<KeyspaceJob> logger
 ) : IJob
@@ -137,13 +139,15 @@ internal sealed partial class KeyspaceJob(
     private static bool IsUnfinished(KeyspaceState state) =>
         state is not (KeyspaceState.Active or KeyspaceState.Restoring);
 
-    private static IEnumerable<MetaChange> RowsOfClosed(
+    private IEnumerable<MetaChange> RowsOfClosed(
         CatalogSnapshot snapshot,
         KeyspaceDescriptor keyspace,
         Timestamp lastCommit
     )
     {
         yield return MetaChange.Put(keyspace, KeyspaceState.Closed);
+        foreach (var row in LostKeys.RowsOfDeletion(snapshot, keyspace, clock.Now()))
+            yield return row;
         if (!lastCommit.IsZero)
             yield return MetaChange.Put(
                 MetaRows.DeletedCommitsKey,
