@@ -15,6 +15,7 @@ internal enum StopRequest
 /// <summary>A command that runs on the streams of this process.</summary>
 internal sealed class ChildProcess : IDisposable
 {
+    private const int Sigpipe = 13;
     private const int Sigterm = 15;
     private const int NotPermitted = 1;
 
@@ -27,6 +28,8 @@ internal sealed class ChildProcess : IDisposable
     public ChildProcess(ProcessStartInfo start, Func<int, StopRequest, bool> trySend)
     {
         _trySend = trySend;
+        if (!OperatingSystem.IsWindows())
+            StopIgnoringSigpipe();
         try
         {
             _process = Process.Start(start)!;
@@ -99,6 +102,18 @@ internal sealed class ChildProcess : IDisposable
     }
 
     public void Dispose() => _process.Dispose();
+
+    /// <summary>
+    /// The runtime ignores SIGPIPE, and a child would inherit that, so the writers of its pipelines would outlive their
+    /// readers. A signal that has a handler gets its default in the child. The handler is <c>getpid</c>, which has no
+    /// effect and is safe in any thread. <see cref="PosixSignalRegistration"/> leaves an ignored signal as it is.
+    /// </summary>
+    private static void StopIgnoringSigpipe() =>
+        _ = SetHandler(Sigpipe, NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), "getpid"));
+
+    [DllImport("libc", EntryPoint = "signal")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern nint SetHandler(int signal, nint handler);
 
     [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

@@ -2,7 +2,7 @@ using GrainDb.Cli.Leases;
 
 namespace GrainDb.Cli.Tests;
 
-/// <summary>How the command of <c>lock</c> is ended. Named pipes tell the test how far a script is.</summary>
+/// <summary>The signals of the command of <c>lock</c>. Named pipes tell the test how far a script is.</summary>
 public sealed class ChildProcessTests : IDisposable
 {
     private const string NeedsLinux = "reads /proc";
@@ -66,6 +66,17 @@ public sealed class ChildProcessTests : IDisposable
 
         Assert.Equal(7, await ending.WaitAsync(Hanging.Limit, Ending));
         Assert.Contains("cannot be signalled", Assert.Single(reports), StringComparison.Ordinal);
+    }
+
+    [Fact(Skip = NeedsLinux, SkipUnless = nameof(IsLinux))]
+    public async Task The_command_does_not_ignore_sigpipe()
+    {
+        const int Sigpipe = 13;
+        using var child = await StartAsync("grep SigIgn /proc/self/status >ready", ChildProcess.TrySend);
+
+        var ignored = Convert.ToUInt64((await ReadAsync("ready"))["SigIgn:".Length..].Trim(), fromBase: 16);
+
+        Assert.Equal(0UL, ignored & (1UL << (Sigpipe - 1)));
     }
 
     private async Task<ChildProcess> StartAsync(string script, Func<int, StopRequest, bool> trySend)
