@@ -21,7 +21,8 @@ internal static class RequestLimits
         limits.MaxRequestLineSize = MaxRequestLineBytes;
         limits.MaxRequestHeadersTotalSize = MaxHeaderBytes;
         limits.MaxRequestHeaderCount = MaxHeaders;
-        // Handlers have their own, lower limits. This one only catches requests that pass them.
+        // Handlers have their own, lower limits. Beyond this one Kestrel closes the connection
+        // without reading the body, so the client's RequestSizes must know it.
         limits.MaxRequestBodySize = Math.Max(options.MaxValueBytes, options.MaxRequestBytes) + 1L;
     }
 }

@@ -173,6 +173,8 @@ internal sealed class Transport : IDisposable
     )
     {
         ThrowIfDisposed();
+        if (RequestSizes.Check(call) is { } tooLarge)
+            return new Answer(tooLarge);
         using var ending = new CancellationTokenSource(limit + Grace, _time);
         // Cheaper than a linked source.
         using var link = cancellationToken.UnsafeRegister(Cancel, ending);

@@ -115,6 +115,19 @@ public sealed class AppendTests(EventSilos silos)
         await ledger.AssertHasAsync("a");
     }
 
+    [LongFact]
+    public async Task Events_that_no_node_reads_to_their_end_are_refused_and_the_grain_goes_on()
+    {
+        var ledger = silos.NewLedger(Way.Network);
+        string[] events = [.. Enumerable.Range(0, 26).Select(number => $"{number}{new string('x', 1_000_000)}")];
+
+        var failure = await Assert.ThrowsAsync<GrainDbStorageException>(() => ledger.AddAsync(events));
+
+        Assert.Equal(("request_too_large", Outcome.NotApplied), (failure.Code, failure.Outcome));
+        await ledger.AddAsync("after");
+        await ledger.AssertHasAsync("after");
+    }
+
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode), OnlyInCi]
     public async Task An_event_above_the_limit_fails_with_grain_and_size_and_the_grain_goes_on(Way way)
     {
