@@ -14,7 +14,7 @@ internal static class Connections
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
 
     public static SocketsHttpHandler ToAnyServer() =>
-        new() { ConnectCallback = AddressRace.OpenAsync, Proxy = new EnvironmentProxy() };
+        new() { ConnectCallback = new HostAddresses().OpenAsync, Proxy = new EnvironmentProxy() };
 
     public static SocketsHttpHandler ToNodes()
     {

@@ -346,6 +346,8 @@ internal sealed class Transport : IDisposable
                     or HttpRequestError.NameResolutionError
                     or HttpRequestError.SecureConnectionError
             } => Failure.Unreachable($"{endpoint} cannot be reached: {WithCause(exception)}"),
+            OperationCanceledException { InnerException: TimeoutException { InnerException: SocketException cause } } =>
+                Failure.Unreachable($"{endpoint} cannot be reached: {cause.Message}"),
             OperationCanceledException { InnerException: TimeoutException } => Failure.Unreachable(
                 $"{endpoint} does not accept connections."
             ),

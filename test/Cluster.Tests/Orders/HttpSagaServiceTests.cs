@@ -254,6 +254,20 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
     }
 
     [Fact]
+    public async Task A_connection_that_does_not_come_about_in_time_is_tried_again_and_tells_its_cause()
+    {
+        // This is how SocketsHttpHandler reports its ConnectTimeout.
+        var timeout = new TimeoutException("no connection", new IOException("the lookup is slow"));
+        using var http = new Outside((_, _) => throw new TaskCanceledException("", timeout));
+
+        var result = await Service(http)
+            .CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken);
+
+        Assert.Equal((SagaCallStatus.Transient, 3), (result.Status, http.Requests.Count));
+        Assert.EndsWith("the lookup is slow", result.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Of_a_call_that_is_not_answered_in_time_nobody_knows()
     {
         var time = new FakeTimeProvider();

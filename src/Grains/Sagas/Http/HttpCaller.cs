@@ -27,7 +27,7 @@ internal sealed class HttpCaller : IDisposable
                 AllowAutoRedirect = false,
                 UseProxy = false,
                 UseCookies = false,
-                ConnectCallback = AddressRace.OpenAsync,
+                ConnectCallback = new HostAddresses().OpenAsync,
                 ConnectTimeout = ConnectTimeout,
                 PooledConnectionLifetime = ConnectionLifetime,
                 MaxConnectionsPerServer = MaxConnectionsPerService,

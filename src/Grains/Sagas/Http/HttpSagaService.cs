@@ -153,6 +153,15 @@ internal sealed class HttpSagaService(
                     $"the connection to {SagaHttpOptions.TargetOf(options.Url)} failed: {exception.WithCauses()}"
                 );
         }
+        catch (OperationCanceledException exception) when (exception.InnerException is TimeoutException timeout)
+        {
+            // The handler's time for a connection is over, not the step's. No request was sent.
+            return new SagaCallResult(
+                SagaCallStatus.Transient,
+                default,
+                $"{SagaHttpOptions.TargetOf(options.Url)} cannot be reached: {timeout.WithCauses()}"
+            );
+        }
         catch (Exception exception) when (exception is IOException or SocketException)
         {
             return new SagaCallResult(
