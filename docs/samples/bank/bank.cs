@@ -135,7 +135,7 @@ internal sealed class Bank(HttpClient http, int accounts)
             )
                 continue;
             var committed = await SendAsync(HttpMethod.Post, $"{transaction}/commit");
-            if (committed.Status == 200 || (committed.IsUnknown && await WasCommittedAsync(transaction)))
+            if (committed.Status == 200 || (committed.MayBeApplied && await WasCommittedAsync(transaction)))
             {
                 tally.Count(ref tally.Done);
                 return;
@@ -172,17 +172,23 @@ internal sealed class Bank(HttpClient http, int accounts)
                 """;
             var key = Guid.NewGuid().ToString();
             var answer = await SendAsync(HttpMethod.Post, "/v1/transact", transfer, key);
-            for (
-                var again = 0;
-                again < MaxAttempts && answer.MayBeRepeated;
-                again++, await Task.Delay(Random.Shared.Next(1, 20))
-            )
-                answer = await SendAsync(HttpMethod.Post, "/v1/transact", transfer, key);
-            if (answer.Status == 200 && answer.Body.GetProperty("committed").GetBoolean())
+            var wasUnknown = answer.IsUnknown;
+            for (var again = 0; again < MaxAttempts && answer.MayBeRepeated; again++)
+            {
+                await Task.Delay(Random.Shared.Next(1, 20));
+                answer = await SendAsync(HttpMethod.Post, "/v1/transact", transfer, key, wasUnknown);
+                wasUnknown |= answer.IsUnknown;
+            }
+
+            if (answer.Has("committed") || answer.Outcome is "applied")
             {
                 tally.Count(ref tally.Done);
                 return;
             }
+
+            // An attempt without an answer can still arrive, unless the database has stored its refusal.
+            if (wasUnknown && !answer.Has("final"))
+                throw new InvalidOperationException($"nobody can say what became of the transfer {key}");
 
             // The balance is another by now, or the transaction met too many others: read again.
             tally.Count(ref tally.Conflicts);
@@ -264,6 +270,7 @@ internal sealed class Bank(HttpClient http, int accounts)
         string path,
         string? body = null,
         string? idempotencyKey = null,
+        bool isEarlierUnanswered = false,
         string mediaType = "application/json"
     )
     {
@@ -272,18 +279,30 @@ internal sealed class Bank(HttpClient http, int accounts)
             request.Content = new StringContent(body, Encoding.UTF8, new MediaTypeHeaderValue(mediaType));
         if (idempotencyKey is not null)
             request.Headers.Add("Idempotency-Key", idempotencyKey);
+        if (isEarlierUnanswered)
+            request.Headers.Add("GrainDb-Earlier-Unanswered", "true");
         try
         {
             using var response = await http.SendAsync(request);
             var text = await response.Content.ReadAsStringAsync();
-            return new Answer(
-                (int)response.StatusCode,
-                text.Length == 0 ? default : JsonDocument.Parse(text).RootElement
-            );
+            return new Answer((int)response.StatusCode, Parse(text));
         }
         catch (Exception exception) when (exception is HttpRequestException or TaskCanceledException)
         {
             return new Answer(0, default);
+        }
+    }
+
+    /// <summary>The error page of a proxy is no JSON.</summary>
+    private static JsonElement Parse(string text)
+    {
+        try
+        {
+            return text.Length == 0 ? default : JsonElement.Parse(text);
+        }
+        catch (JsonException)
+        {
+            return default;
         }
     }
 }
@@ -291,20 +310,27 @@ internal sealed class Bank(HttpClient http, int accounts)
 /// <summary>What the server said; status 0 when it said nothing.</summary>
 internal readonly record struct Answer(int Status, JsonElement Body)
 {
-    private string? Code =>
-        Body.ValueKind == JsonValueKind.Object && Body.TryGetProperty("code", out var code) ? code.GetString() : null;
+    /// <summary>What an error of the database says about its effect; null for any other answer.</summary>
+    public string? Outcome => Member("outcome")?.ToString();
 
-    public bool IsUnknown => Status is 0 or 500 or 504;
+    /// <summary>The status alone cannot tell: a proxy answers 502 or 503 if a node dies after a commit.</summary>
+    public bool IsUnknown => Outcome is "unknown" || (Outcome is null && Status is 0 or >= 500);
+
+    public bool MayBeApplied => IsUnknown || Outcome is "applied";
 
     /// <summary>The same request with the same key: what it did is done once.</summary>
-    public bool MayBeRepeated =>
-        IsUnknown || Status is 429 or 503 || Code is "txn_conflict" or "idempotency_in_progress";
+    public bool MayBeRepeated => IsUnknown || Status is 429 || Has("retryable");
+
+    public bool Has(string flag) => Member(flag)?.ValueKind == JsonValueKind.True;
 
     public void Require(params int[] statuses)
     {
         if (!statuses.Contains(Status))
             throw new InvalidOperationException($"status {Status}: {Body}");
     }
+
+    private JsonElement? Member(string name) =>
+        Body.ValueKind == JsonValueKind.Object && Body.TryGetProperty(name, out var member) ? member : null;
 }
 
 /// <summary>What became of the transactions of one kind.</summary>

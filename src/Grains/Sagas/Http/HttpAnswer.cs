@@ -7,8 +7,12 @@ namespace GrainDb.Grains.Sagas.Http;
 
 /// <summary>
 /// Maps the status code of an HTTP service to the result of a call. 2xx: completed. 422: rejected for a business
-/// reason. 429 and 503: the service did nothing. 408, 409 and other 5xx: the outcome is unknown. Anything else, such as
-/// a redirect, is a mistake in the configuration, the definition or the service.
+/// reason. 429 and 503: worth another try at once. 408, 409 and other 5xx: the outcome is unknown. Anything else, such
+/// as a redirect, is a mistake in the configuration, the definition or the service.
+/// <para>
+/// A proxy can answer 503 after the service has done the work. That is safe, because each try has the same key, and a
+/// saga that turns back undoes every step that it has called without a rejection.
+/// </para>
 /// <para>
 /// 409 follows the IETF draft of the <c>Idempotency-Key</c> header (httpapi working group, section 2.7): the service
 /// still processes an earlier call with the same key. That call may succeed, so the saga calls again with the same key.

@@ -27,7 +27,7 @@ internal sealed class HttpSagaService(
 {
     public const string IdempotencyHeader = "Idempotency-Key";
 
-    /// <summary>Requests within one attempt. Another one follows only if the service certainly did nothing.</summary>
+    /// <summary>Requests within one attempt. Another one follows only after a transient failure.</summary>
     private const int MaxTries = 3;
 
     private static readonly MediaTypeHeaderValue JsonType = new("application/json");
