@@ -11,7 +11,8 @@ import { ROOT, takePort, until } from './cluster.js';
 export async function behindNginx(node, changes, run) {
     const address = `127.0.0.1:${await takePort()}`;
     let [, block] = readFileSync(join(ROOT, 'docs/operations/deploy.md'), 'utf8').match(/```nginx\n(.*?)```/s);
-    const replaced = { 'listen 80;': `listen ${address};`, 'http://127.0.0.1:8080': node, ...changes };
+    block = block.replace(/(?:\s+server [\d.:]+;)+/, ` server ${new URL(node).host};`);
+    const replaced = { 'listen 80;': `listen ${address};`, ...changes };
     for (const [from, to] of Object.entries(replaced)) {
         assert.ok(block.includes(from), from);
         block = block.replace(from, to);
