@@ -37,12 +37,7 @@ internal static class QueryCursor
         if (position is null)
             return null;
         Span<byte> header = stackalloc byte[HeaderLength];
-        header[0] = (byte)(
-            Kind
-            | (position.IsOf040 ? 0 : After040)
-            | (position.IsSorted ? Sorted : 0)
-            | (position.IsNarrow ? Narrow : 0)
-        );
+        header[0] = (byte)(Kind | (position.IsOf040 ? 0 : After040) | (position.IsSorted ? Sorted : 0));
         Hash(query, position.IsOf040).CopyTo(header[1..]);
         BinaryPrimitives.WriteUInt64BigEndian(header[9..], position.ReadTimestamp.Value);
         BinaryPrimitives.WriteUInt64BigEndian(header[17..], position.EntriesAt.Value);

@@ -194,7 +194,7 @@ internal sealed class IndexPage(
         if (
             found is not { } row
             || !query.Where.Holds(row.Value.Span)
-            || !entry.Position.SequenceEqual(plan.PositionOf(row.Key.Span, row.Value.Span, pair.IsWide))
+            || !entry.Position.SequenceEqual(plan.PositionOf(row.Key.Span, row.Value.Span))
         )
             return;
         _hasRefused = _digest is not null && _digest.Consider(row.Key.Span, row.Value.Span) && !_digest.TryKeep();

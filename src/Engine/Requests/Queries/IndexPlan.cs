@@ -72,15 +72,6 @@ internal sealed class IndexPlan
     /// <inheritdoc cref="EntryFields.NeedsWideIndex"/>
     public bool NeedsWideIndex => _stored.NeedsWideIndex;
 
-    /// <summary>
-    /// Whether a narrow index can lack all its matches, because their lists have objects around them.
-    /// </summary>
-    public bool MissesWrappedLists =>
-        Array.Exists(_stored.Fields, each =>
-            each.FollowsRefs
-            && each.Path.Text.Replace("$values[", "", StringComparison.Ordinal).Contains('[', StringComparison.Ordinal)
-        );
-
     /// <summary>The sources by ascending positions. Those whose positions overlap come together.</summary>
     public IEnumerable<List<EntrySource>> Sources =>
         Stages
@@ -107,28 +98,17 @@ internal sealed class IndexPlan
                 .DistinctBy(plan => plan.Index),
         ];
 
-    /// <summary>
-    /// The position of a match. In a narrow index, a row that lacks its own entry stays where 0.4.0 had it.
-    /// </summary>
-    public byte[] PositionOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isWide = true)
+    /// <summary>The position of a match.</summary>
+    public byte[] PositionOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var document = new Document(value, _stored.Fields[0].FollowsRefs);
         if (_order is not null)
-            return
-                !isWide
-                && Index.Layout.EntriesOf(key, value, isWide) is [var narrow]
-                && !narrow.SequenceEqual(_stored.EntriesOf(key, document)[0])
-                ?
-                [
-                    .. _head,
-                    .. narrow.AsSpan(IndexLayout.LengthOf(narrow, _stored.Fields.Length - _order.Fields.Length)),
-                ]
-                : _order.EntryOf(_head, key, document);
+            return _order.EntryOf(_head, key, document);
 
         // The entry of a long array can stand for elements of any dialect, so all stored entries count.
         var entries =
-            NeedsWideIndex && (!isWide || _stored.Fields[0].Path.HasStar)
-                ? Index.Layout.EntriesOf(key, value, isWide)
+            NeedsWideIndex && _stored.Fields[0].Path.HasStar
+                ? Index.Layout.EntriesOf(key, value)
                 : _stored.EntriesOf(key, document);
         return entries is [var only] ? only
             : EntryInterval.Intersect([.. entries.Select(entry => new EntryInterval(entry, [.. entry, 0]))], Intervals)

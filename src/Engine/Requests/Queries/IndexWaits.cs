@@ -11,7 +11,6 @@ namespace GrainDb.Engine.Queries;
 /// <summary>Waits until an index is as fresh as a query's consistency demands. Thread-safe.</summary>
 internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordination)
 {
-    private readonly ConditionalWeakTable<CatalogIndex, StrongBox<bool>> _isLarge = [];
     private readonly ConditionalWeakTable<CatalogIndex, SharedRounds<PresentRound>> _rounds = [];
 
     /// <summary>Returns the snapshots to read, or why the index cannot serve.</summary>
@@ -48,29 +47,6 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
         if (progress is not { Failure: null, IsBuilt: false } && !progress.Shows(present) && !budget.IsOver)
             progress = await context.AskAsync(index, present, budget.Left, cancellationToken);
         return Judge(index, progress, present);
-    }
-
-    /// <summary>
-    /// Whether an index of 0.4.0 has too many keys for scans to take its place until it is wide. Its queries then go on
-    /// missing the values that they missed in that release.
-    /// </summary>
-    public async Task<bool> MustServeNarrowAsync(
-        CatalogIndex index,
-        ReadConsistency nearest,
-        TimeBudget budget,
-        CancellationToken cancellationToken
-    )
-    {
-        const int Most = QueryLimits.MaxExaminedKeys;
-        var isLarge = _isLarge.GetValue(index, _ => new());
-        if (isLarge.Value)
-            return true;
-        var none = new ValueFilter(Suffix: [], """{"or":[]}"""u8.ToArray(), CountOnly: true, Most + 1);
-        var scan = IndexFeed.ScanOf(index, Timestamp.Zero, limit: 1, resumeKey: null);
-        var page = await context.Keys.ScanAsync(index.Keyspace, scan, none, nearest, budget.Left, cancellationToken);
-        if (page.Figures.Keys > Most)
-            isLarge.Value = true;
-        return isLarge.Value;
     }
 
     private IndexProgress Judge(CatalogIndex index, IndexProgress progress, Timestamp present)

@@ -35,14 +35,7 @@ internal sealed class QueryPage(
             var pair = await waits.WaitAsync(plan.Index, _request.Consistency, half, cancellationToken);
             if (pair.Failure is { } failure)
                 Refusal ??= failure;
-            else if (
-                plan.NeedsWideIndex
-                && !pair.IsWide
-                && (
-                    plan.MissesWrappedLists
-                    || !await waits.MustServeNarrowAsync(plan.Index, query.Nearest, half, cancellationToken)
-                )
-            )
+            else if (plan.NeedsWideIndex && !pair.IsWide)
                 Refusal ??= plan.Index.NotReady("it is from release 0.4.0, and still gets further entries");
             else if (await TryIndexAsync(plan, pair) is { } page)
                 return page;
@@ -58,14 +51,12 @@ internal sealed class QueryPage(
         if (from.Index == Guid.Empty)
             return (await ByScanAsync(isBounded: false))!;
         if (
-            IndexPlan.AllFor(query, map.Indexes.Where(index => index.Id == from.Index)) is not [var plan]
+            from.IsNarrow
+            || IndexPlan.AllFor(query, map.Indexes.Where(index => index.Id == from.Index)) is not [var plan]
             || from.IsSorted != Sorts(plan)
         )
             throw new GrainDbException(QueryStore.IndexGone);
-        var pair = new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt) with
-        {
-            IsWide = !from.IsNarrow,
-        };
+        var pair = new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt);
         try
         {
             return (await ByIndexAsync(plan, pair, budget))!;
@@ -105,12 +96,7 @@ internal sealed class QueryPage(
         return page?.Next is { } next
             ? page with
             {
-                Next = next with
-                {
-                    Index = plan.Index.Id,
-                    EntriesAt = pair.EntriesAt,
-                    IsNarrow = plan.NeedsWideIndex && !pair.IsWide,
-                },
+                Next = next with { Index = plan.Index.Id, EntriesAt = pair.EntriesAt },
             }
             : page;
 
