@@ -6,8 +6,8 @@ using static GrainDb.Shared.Queries.Conditions;
 namespace GrainDb.Shared.Queries;
 
 /// <summary>
-/// Translates a lambda into the JSON of a condition. That finds the values for which the lambda holds after a read.
-/// What would get another meaning is refused.
+/// Translates a lambda into the JSON of a condition. That finds the values for which the lambda holds after a read,
+/// as far as their JSON shows it (docs/queries.md). What would get another meaning is refused.
 /// </summary>
 internal sealed class QueryTranslator(StoredPlaces places)
 {

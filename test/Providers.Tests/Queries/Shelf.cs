@@ -152,6 +152,10 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
         return (await Query.OrderBy(member).PageAsync(1, null, Token)).Index is not null;
     }
 
+    /// <summary>Asserts an order that differs from that of C#, by the numbers of its values.</summary>
+    public Task CheckOrderAsync<TMember>(Expression<Func<T, TMember>> member, int[] wanted) =>
+        CheckPagesAsync(wanted, Query.OrderBy(member));
+
     public Task<decimal> SumAsync<TNumber>(Expression<Func<T, TNumber>> number) => Query.SumAsync(number, Token);
 
     public Task<IReadOnlyDictionary<TKey, decimal>> SumByAsync<TKey, TNumber>(
