@@ -57,7 +57,9 @@ internal static class BackupRoutes
             .WithSummary("Restore a backup")
             .WithDescription(
                 "Restores all keyspaces into a new cluster, or one under a free name. "
-                    + "They appear together when the job is done."
+                    + "They appear together when the job is done. "
+                    + "A backup has no idempotency keys, so a repeated request can take effect again. "
+                    + "A lock that was taken after the restored moment can get a second holder."
             )
             .WithJsonBody(typeof(RestoreBody), required: true)
             .WithIdempotency()

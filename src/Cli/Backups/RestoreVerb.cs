@@ -1,5 +1,6 @@
 using System.CommandLine;
 using GrainDb.Cli.Running;
+using GrainDb.Engine.Planning;
 
 namespace GrainDb.Cli.Backups;
 
@@ -58,6 +59,8 @@ internal sealed class RestoreVerb : Verb
         var job = await context.Connection.ChangeAsync(HttpMethod.Post, "/v1/admin/restore", body, cancellationToken);
         if (context.Get(_at) is not null && context.Get(_keyspace) is null)
             context.Output.Note("Eventual keyspaces have no history: they get the content that the backup read.");
+        foreach (var warning in LossWarnings.OfRestore)
+            context.Output.Note($"Warning: {warning}");
         return await Jobs.FollowAsync(context, job, !context.Get(_noWait), cancellationToken);
     }
 }

@@ -51,7 +51,9 @@ public sealed class BackupVerbTests : IDisposable
             Assert.Equal(value is not null, file.Contains("blue", StringComparison.Ordinal));
         }
 
-        Assert.Matches("from e", (await user.SucceedsAsync("restore", "latest", "-k", "cache", "--as", "copy")).Text);
+        var restored = await user.SucceedsAsync("restore", "latest", "-k", "cache", "--as", "copy");
+        Assert.Matches("from e", restored.Text);
+        Assert.Matches("(?s)second holder.*can take effect again", restored.Errors);
         Assert.Matches("pink", (await user.SucceedsAsync("get", "d", "-k", "copy")).Text);
 
         Directory.Delete(directory, recursive: true);

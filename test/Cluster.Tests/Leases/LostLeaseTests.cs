@@ -91,6 +91,7 @@ public sealed class LostLeaseTests
         await ForcedFailoverTests.UntilReadersHaveAsync(cluster, us, before);
         var preview = await ForcedFailoverTests.PreviewAsync(cluster, us);
         Assert.True(Timestamp.TryParse(preview.GetProperty("acceptLossAfter").GetString(), out var upTo));
+        Assert.Matches("left a trace.*second holder.*take effect again", preview.GetProperty("warnings").GetRawText());
 
         // The failover takes all this back in eu, and nothing of it in us.
         await eu.HoldAsync("west/granted", "1h");

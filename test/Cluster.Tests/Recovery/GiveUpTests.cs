@@ -67,6 +67,7 @@ public sealed class GiveUpTests
         var (recovery, request) = (cluster.Service<IRecovery>(kept), new RecoveryRequest([], null));
         var preview = await recovery.PreviewAsync(request, Token);
         Assert.Contains(preview.Warnings, warning => warning.EndsWith($"give-up {range.Id}", StringComparison.Ordinal));
+        Assert.Matches("left a trace.*second holder.*take effect again", string.Join(' ', preview.Warnings));
         await recovery.RecoverAsync(request, preview.Plan, Token);
         await GiveUpAsync(cluster, cluster.Service<IRangeDamage>(kept), range.Id);
 
@@ -127,6 +128,7 @@ public sealed class GiveUpTests
         GiveUpPlan? preview = null;
         await cluster.UntilAsync(async () => (preview = await damage.PreviewAsync(range, Token)).Gaps.Count > 0);
         Assert.Equal("the key 'a'", Assert.Single(preview!.Gaps).Gap.Describe());
+        Assert.Matches("keeps its other writes.*second holder", string.Join(' ', preview.Warnings));
         await damage.GiveUpAsync(range, preview.Plan, Token);
     }
 

@@ -151,6 +151,19 @@ public sealed class MergeRulesTests
     public void A_recovery_also_looks_behind_a_split_key_because_the_lost_catalog_may_have_given_it_up() =>
         Assert.Equal([At("t").Id], PlanAfterLostCatalog().FindTaker(At("p"), [WithSource(At("t"))]));
 
+    [Fact]
+    public void After_a_lost_catalog_a_recovery_names_the_next_range_that_it_leaves_out()
+    {
+        StrandedRange[] stranded = [new(At("d"), [], null), WithSource(At("h"))];
+        var sound = new RecoveryPlan(Snapshot, new([], null), new Dictionary<string, Interfaces.Nodes.NodeReport>());
+        Assert.Empty(sound.WarnOfHiddenKeys(stranded));
+
+        var plan = PlanAfterLostCatalog();
+
+        Assert.EndsWith($": {At("p").Id}.", Assert.Single(plan.WarnOfHiddenKeys(stranded)), StringComparison.Ordinal);
+        Assert.Empty(plan.WarnOfHiddenKeys([.. stranded, WithSource(At("p")), WithSource(At("t"))]));
+    }
+
     private static StrandedRange WithSource(RangeDescriptor range)
     {
         var remains = new ReplicaRemains(

@@ -124,6 +124,8 @@ internal sealed class RangeDamage(
         yield return "Take a full backup afterwards. One that builds on an older backup has the keys' older values.";
         foreach (var reason in taken.SelectMany(each => each.Reasons).Distinct(StringComparer.Ordinal))
             yield return $"{char.ToUpperInvariant(reason[0])}{reason[1..]}.";
+        foreach (var warning in SystemNames.HasEntries(range.Keyspace) ? [] : LossWarnings.OfGivenUpKeys)
+            yield return warning;
         if (SystemNames.HasOwnData(range.Keyspace))
             yield return "These are keys of the database itself. Sagas, leases or orders may lose their state.";
         if (taken.Count < all)

@@ -204,7 +204,8 @@ internal sealed class RangeRecovery(
         yield return LossWarning;
         if (plan.StarvesPartitions)
             yield return "Eventual keyspaces serve only the level one until empty nodes take the lost names.";
-        yield return "Transactions among the lost writes can be torn. The list names only those that left a trace.";
+        foreach (var warning in LossWarnings.OfLostRecords.Concat(plan.WarnOfHiddenKeys(stranded)))
+            yield return warning;
         if (stranded.Exists(each => each.Source is null))
             yield return "Ranges of which nothing remains begin empty.";
         foreach (var range in stranded.Where(each => each.Source is null).Select(each => each.Range))
@@ -220,8 +221,6 @@ internal sealed class RangeRecovery(
 
         foreach (var damaged in stranded.Where(each => each.Content is { IsDamaged: true }))
             yield return SuccessionCalls.WarnOfDamage(damaged.Source!.Holder, damaged.Source.Replica.Node);
-        if (stranded.Exists(each => SystemKeyspaces.HasLeases(each.Range.Keyspace)))
-            yield return "A lock whose grant is lost can get a second holder.";
         if (stranded.Exists(plan.MayStillServe))
             yield return "If the lost replicas still run somewhere, they take writes until they reach the catalog.";
         if (stranded.Exists(each => SystemKeyspaces.HasSagas(each.Range.Keyspace)))

@@ -29,6 +29,9 @@ internal sealed class RecoveryPlan(
 {
     private const string PartialMark = "00000";
 
+    /// <summary>The most ranges that a warning names. It is stored in the operation's row.</summary>
+    private const int MaxNamed = 20;
+
     private readonly ILookup<RangeId, (string Node, ReplicaReport Report)> _replicas = reports
         .SelectMany(node => node.Value.Replicas, (node, report) => (Node: node.Key, Report: report))
         .ToLookup(each => each.Report.Range);
@@ -175,10 +178,7 @@ internal sealed class RecoveryPlan(
     /// catalog's recovery has served the interval since, and may have deleted them.
     /// </summary>
     public IEnumerable<RangeId> FindTaker(RangeDescriptor range, IEnumerable<StrandedRange> stranded) =>
-        snapshot.Catalog.SkippedFrom is [.., var skipped]
-        && range.Id.Value < skipped
-        && range is { Start: [_, ..], End: { } end }
-        && !MergeRules.IsPermanentStart(snapshot.FindKeyspace(range.Keyspace)!.Keyspace, end)
+        MayHaveBeenMerged(range)
             ? stranded
                 .Where(each => each.Source is not null && each.Range.Keyspace == range.Keyspace)
                 .Select(each => each.Range)
@@ -187,6 +187,25 @@ internal sealed class RecoveryPlan(
                 .Take(1)
                 .Select(other => other.Id)
             : [];
+
+    /// <summary>
+    /// Names the next ranges that <see cref="FindTaker"/> cannot ask, because the plan does not replace them.
+    /// </summary>
+    public IEnumerable<string> WarnOfHiddenKeys(IReadOnlyList<StrandedRange> stranded)
+    {
+        var takers = stranded
+            .Select(each => each.Range)
+            .Where(MayHaveBeenMerged)
+            .Select(range => snapshot.FindKeyspace(range.Keyspace)!.Find(range.End!).Id)
+            .Except(stranded.Select(each => each.Range.Id))
+            .ToList();
+        if (takers is [])
+            yield break;
+        var more = takers.Count > MaxNamed ? $" and {takers.Count - MaxNamed} more" : "";
+        yield return "If a range of this plan was empty, the lost part of the catalog may have merged it into the next "
+            + "range. Keys that were written into its interval after that are not recovered, and stay hidden there. "
+            + $"These next ranges are not in this plan: {string.Join(", ", takers.Take(MaxNamed))}{more}.";
+    }
 
     /// <summary>The ranges that a range may have been split off, directly or through others.</summary>
     public IEnumerable<RangeId> FindSplitAncestors(RangeDescriptor range) =>
@@ -303,6 +322,12 @@ internal sealed class RecoveryPlan(
             ? 0
         : SeemsSound(range) ? 2
         : 1;
+
+    private bool MayHaveBeenMerged(RangeDescriptor range) =>
+        snapshot.Catalog.SkippedFrom is [.., var skipped]
+        && range.Id.Value < skipped
+        && range is { Start: [_, ..], End: { } end }
+        && !MergeRules.IsPermanentStart(snapshot.FindKeyspace(range.Keyspace)!.Keyspace, end);
 
     private bool MayReturn(string node) =>
         !reports.ContainsKey(node)

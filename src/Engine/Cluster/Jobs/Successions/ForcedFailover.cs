@@ -96,6 +96,7 @@ internal sealed class ForcedFailover(
             [
                 .. WarnOfOldHome(plan, request),
                 "A write with regions=2 is on a reader's disk, but is lost too if it lies after the timestamp.",
+                .. LossWarnings.OfLostRecords,
                 .. plan.FindWarnings(sources),
                 .. sources
                     .Where(source => source.IsDamaged)
