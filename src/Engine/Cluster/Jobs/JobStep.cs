@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Jobs;
 /// <param name="LogFailure">Gets the reason.</param>
 internal sealed record JobStep(object Subject, Func<CancellationToken, Task> RunAsync, Action<string> LogFailure)
 {
-    /// <summary>How long its subject waits after a failure; null for <see cref="ControlOptions.ActionPause"/>.</summary>
+    /// <summary>The pause of its subject after a failure; null for <see cref="ControlOptions.ActionPause"/>.</summary>
     public TimeSpan? PauseAfterFailure { get; init; }
 
     /// <summary>Demands a leader for a range. It cannot fail, because it waits for nothing.</summary>

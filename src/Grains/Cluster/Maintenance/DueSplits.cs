@@ -72,11 +72,12 @@ internal sealed class DueSplits(
             snapshot.FindRange(leader.Range) is not { } range
             || snapshot.FindActive(range.Keyspace) is not { } map
             || (SystemNames.HasOwnData(range.Keyspace) && RangeSplits.SagaCuts(range) is [])
+            || RangeSplits.IsSplittingOrMoving(snapshot, range.Id)
         )
             return null;
 
         // At the middle one, so that both parts go on at once.
-        if (map.CutsInside(range) is [_, ..] cuts && !RangeSplits.IsBusyChanging(snapshot, range.Id))
+        if (map.CutsInside(range) is [_, ..] cuts)
             return Step(cuts[cuts.Length / 2], "under several rules", PauseBeforeCut);
         if (busyFor > TimeSpan.Zero && busyFor >= node.SplitAfter && leader.Heat is { Share: < MostOfOneKey } heat)
             return Step(heat.Middle.ToArray(), "busy", RangeSplits.PauseAfterFailure);
@@ -99,8 +100,8 @@ internal sealed class DueSplits(
 
     private async Task SplitAsync(RangeLeader leader, byte[]? key, string why, CancellationToken stopping)
     {
-        DueSplitsLog.Splitting(logger, leader.Range, why);
         await splits.SplitAsync(leader, key, stopping).WaitAsync(stopping);
+        DueSplitsLog.Split(logger, leader.Range, why);
         _busySince.TryRemove(leader.Range, out _);
     }
 }
@@ -109,7 +110,7 @@ internal sealed class DueSplits(
 internal static partial class DueSplitsLog
 {
     [LoggerMessage(2420, LogLevel.Information, "range {Range} is {Why}, so it is split")]
-    public static partial void Splitting(ILogger logger, RangeId range, string why);
+    public static partial void Split(ILogger logger, RangeId range, string why);
 
     [LoggerMessage(2421, LogLevel.Information, "range {Range} is not split now: {Reason}")]
     public static partial void NotSplit(ILogger logger, RangeId range, string reason);

@@ -28,7 +28,7 @@ internal sealed class MissingSplits(ILeaderHost host, RangeSplits splits, INodes
             if (
                 snapshot.FindActive(leader.Descriptor.Keyspace) is not { } map
                 || map.MissingBounds[range].ToList() is not [_, ..] keys
-                || RangeSplits.IsBusyChanging(snapshot, range)
+                || RangeSplits.IsSplittingOrMoving(snapshot, range)
             )
                 continue;
 

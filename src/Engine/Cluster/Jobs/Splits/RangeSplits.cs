@@ -99,7 +99,7 @@ internal sealed class RangeSplits(
         SystemKeyspaces.HasSagas(range.Keyspace) ? SagaKeys.CutsInside(range) : [];
 
     /// <summary>Whether a split or a move of the range must end before it can be split.</summary>
-    public static bool IsBusyChanging(CatalogSnapshot snapshot, RangeId range) =>
+    public static bool IsSplittingOrMoving(CatalogSnapshot snapshot, RangeId range) =>
         snapshot.FindSplit(range) is not null
         || snapshot.FindSplitInto(range) is not null
         || snapshot.FindMove(range) is { IsReached: false };
