@@ -38,6 +38,7 @@ internal sealed class RowBatch<TKey, TRow>
     /// <param name="asPartial">
     /// Returns the exception for a failure after so many rows were stored; null if it stays as it is.
     /// </param>
+    /// <param name="cancellationToken">Ends the enumeration of the rows.</param>
     public static async Task<long> StoreAllAsync(
         IAsyncEnumerable<(TKey Key, TRow Row, int Bytes)> rows,
         Func<IReadOnlyDictionary<TKey, TRow>, Task> store,
@@ -68,7 +69,7 @@ internal sealed class RowBatch<TKey, TRow>
         catch (Exception exception)
         {
             var partial = asPartial(exception, stored);
-            (partial ?? exception).Data["Stored"] = stored;
+            (partial ?? exception).Data["Stored"] = stored; // the name that PutManyAsync documents
             if (partial is null)
                 throw;
             throw partial;

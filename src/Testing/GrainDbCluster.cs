@@ -56,7 +56,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
     /// <summary>Killed silos, and what they still do in this process, without effect.</summary>
     private readonly ConcurrentQueue<(string Region, SiloAddress Silo, Task Ending)> _killed = new();
 
-    private readonly SemaphoreSlim _membershipTurn = new(1);
+    private readonly SemaphoreSlim _membershipLock = new(1);
 
     /// <summary>The table of each region.</summary>
     private readonly ConcurrentDictionary<string, IMembershipTable> _tables = new(StringComparer.Ordinal);
@@ -272,7 +272,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         foreach (var region in _silos.Values)
             await WaitForEndAsync(region.DisposeAsync().AsTask(), "the disposal of the silos");
         _ports.Dispose();
-        _membershipTurn.Dispose();
+        _membershipLock.Dispose();
         foreach (var node in _nodes)
             node.Http.Dispose();
         if (_plan.IsTemporary)
@@ -524,7 +524,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         silo.Configure<GrainDirectoryOptions>(options =>
             (options.RangeLeaseDuration, options.CacheSize) = (TimeSpan.Zero, DirectoryCacheSize)
         ); // as the product
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(new MembershipTurn(_membershipTurn));
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(new MembershipLock(_membershipLock));
         silo.Services.AddSingleton<ILoggerProvider>(node.Events);
         silo.Services.AddSingleton<TimeProvider>(node.Clock);
         silo.Services.AddSingleton<IWalFileSystem>(

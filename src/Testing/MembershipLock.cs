@@ -2,13 +2,13 @@ namespace GrainDb.Testing;
 
 /// <summary>
 /// Silos that start or stop together write their status into the membership table one after the other. Of two writes on
-/// one version one fails, and Orleans repeats it only after 2 to 4 seconds. A turn is a courtesy: a silo that does not
-/// get it within <see cref="TurnTimeout"/> goes on without.
+/// one version one fails, and Orleans repeats it only after 2 to 4 seconds. The lock only saves time: a silo that
+/// does not get it within <see cref="LockTimeout"/> goes on without.
 /// </summary>
-/// <param name="turn">Free when it can be entered. All silos of the cluster share it.</param>
-internal sealed class MembershipTurn(SemaphoreSlim turn) : ILifecycleParticipant<ISiloLifecycle>
+/// <param name="shared">Free when it can be entered. All silos of the cluster share it.</param>
+internal sealed class MembershipLock(SemaphoreSlim shared) : ILifecycleParticipant<ISiloLifecycle>
 {
-    private static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(3);
 
     private bool _isHeld;
 
@@ -16,34 +16,34 @@ internal sealed class MembershipTurn(SemaphoreSlim turn) : ILifecycleParticipant
     {
         // Joining is written at AfterRuntimeGrainServices, Active at BecomeActive.
         lifecycle.Subscribe(
-            nameof(MembershipTurn),
+            nameof(MembershipLock),
             ServiceLifecycleStage.AfterRuntimeGrainServices - 1,
             TakeAsync,
             Nothing
         );
-        lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.Active, Release, TakeAsync);
+        lifecycle.Subscribe(nameof(MembershipLock), ServiceLifecycleStage.Active, Release, TakeAsync);
 
         // Stages stop in the opposite order: ShuttingDown at BecomeActive, Dead right above RuntimeInitialize.
-        lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.BecomeActive - 1, Nothing, Release);
-        lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.RuntimeInitialize + 2, Nothing, TakeAsync);
-        lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.RuntimeInitialize, Nothing, Release);
+        lifecycle.Subscribe(nameof(MembershipLock), ServiceLifecycleStage.BecomeActive - 1, Nothing, Release);
+        lifecycle.Subscribe(nameof(MembershipLock), ServiceLifecycleStage.RuntimeInitialize + 2, Nothing, TakeAsync);
+        lifecycle.Subscribe(nameof(MembershipLock), ServiceLifecycleStage.RuntimeInitialize, Nothing, Release);
     }
 
     private static Task Nothing(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <param name="cancellationToken">
-    /// Cancelled when the silo was killed: what it writes has no effect, so it needs no turn.
+    /// Cancelled when the silo was killed: what it writes has no effect, so it needs no lock.
     /// </param>
     private async Task TakeAsync(CancellationToken cancellationToken)
     {
         if (!_isHeld && !cancellationToken.IsCancellationRequested)
-            _isHeld = await turn.WaitAsync(TurnTimeout, CancellationToken.None);
+            _isHeld = await shared.WaitAsync(LockTimeout, CancellationToken.None);
     }
 
     private Task Release(CancellationToken cancellationToken)
     {
         if (_isHeld)
-            turn.Release();
+            shared.Release();
         _isHeld = false;
         return Task.CompletedTask;
     }

@@ -11,6 +11,7 @@ internal static class FormerLogCategories
     public static readonly IReadOnlyList<(string Former, string Now)> Moved =
     [
         ("GrainDb.Silo.Membership.GroupMember", "GrainDb.Membership.GroupMember"),
+        ("GrainDb.Silo.Clustering.MembershipTurn", "GrainDb.Silo.Clustering.MembershipLock"),
         ("GrainDb.Engine.Wiring.LetterDesk", "GrainDb.Engine.Wiring.EnvelopeDispatcher"),
         ("GrainDb.Grains.Eventual.EventualHost", "GrainDb.Engine.Replicas.EventualHost"),
         ("GrainDb.Grains.Hosting.DueCheckpoints", "GrainDb.Engine.Maintenance.DueCheckpoints"),

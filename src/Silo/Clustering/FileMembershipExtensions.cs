@@ -31,18 +31,18 @@ public static class FileMembershipExtensions
             TimeProvider.System,
             services.GetRequiredService<ILogger<SiloDeathWatch>>()
         ));
-        silo.Services.AddSingleton(services => new MembershipTurn(
+        silo.Services.AddSingleton(services => new MembershipLock(
             directory,
             services.GetRequiredService<DetachableTable>(),
             TimeProvider.System,
-            services.GetRequiredService<ILogger<MembershipTurn>>()
+            services.GetRequiredService<ILogger<MembershipLock>>()
         ));
         if (hasOtherProcesses)
             silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services =>
                 services.GetRequiredService<SiloDeathWatch>()
             );
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services =>
-            services.GetRequiredService<MembershipTurn>()
+            services.GetRequiredService<MembershipLock>()
         );
         return silo;
     }

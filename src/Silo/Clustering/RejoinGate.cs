@@ -21,7 +21,7 @@ internal sealed partial class RejoinGate(
 ) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>
-    /// After the data directory is open, and before the silo takes its turn (<see cref="MembershipTurn"/>) and its
+    /// After the data directory is open, and before the silo takes the lock (<see cref="MembershipLock"/>) and its
     /// name.
     /// </summary>
     private const int Stage = ServiceLifecycleStage.RuntimeGrainServices - 2;

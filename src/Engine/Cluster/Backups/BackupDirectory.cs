@@ -68,7 +68,7 @@ public sealed class BackupDirectory(IWalFileSystem files, string path) : IBackup
     }
 
     IReadOnlyList<StoredBackup> IBackupStore.List() =>
-        [.. Names().Select(name => new StoredBackup(name, StampOf(name)))];
+        [.. Names().Select(name => new StoredBackup(name, FingerprintOf(name)))];
 
     IBackupUpload IBackupStore.BeginUpload(BackupLink backup, long expectedBytes) => new Upload(this, backup);
 
@@ -85,7 +85,7 @@ public sealed class BackupDirectory(IWalFileSystem files, string path) : IBackup
     }
 
     /// <summary>The trailer has the hash of the manifest.</summary>
-    private string StampOf(string name)
+    private string FingerprintOf(string name)
     {
         try
         {

@@ -27,8 +27,8 @@ internal interface IBackupStore
 
 /// <summary>A file that is named like a backup.</summary>
 /// <param name="Name">The backup's name.</param>
-/// <param name="Stamp">Differs if another file takes the name.</param>
-internal sealed record StoredBackup(string Name, string Stamp);
+/// <param name="Fingerprint">Differs if another file takes the name.</param>
+internal sealed record StoredBackup(string Name, string Fingerprint);
 
 /// <summary>The bytes of a stored backup.</summary>
 internal interface IBackupSource : IDisposable

@@ -36,8 +36,8 @@ internal sealed class ReplicaReads(INodes nodes, ReplicaHost host, ICatalog cata
                 Failure.NotApplied(ErrorCode.Unavailable, $"node {nodes.Self} does not know range {range} yet")
             );
 
-        // A replica that was just opened loads in its turn, and leaves reads to the leader meanwhile. In a cut no
-        // leader can serve them.
+        // A replica that was just opened waits in the queue of loads, and leaves reads to the leader meanwhile.
+        // In a cut no leader can serve them.
         if (
             nodes.FindCutOff(descriptor) is not null
             && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied)

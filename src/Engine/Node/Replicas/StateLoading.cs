@@ -40,8 +40,8 @@ internal sealed class StateLoading(IScheduler scheduler, TimeProvider time, ILog
     }
 
     /// <summary>
-    /// Loads a replica that was just opened, and applies what it knows to be committed, unless it is closed before its
-    /// turn comes.
+    /// Loads a replica that was just opened, and applies what it knows to be committed, unless it is closed while it
+    /// waits for other loads.
     /// </summary>
     /// <param name="slot">Its place.</param>
     /// <param name="acceptor">The replica.</param>

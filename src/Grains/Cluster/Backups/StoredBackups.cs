@@ -53,7 +53,7 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
         }
     }
 
-    /// <summary>Reads a manifest anew. Damage need not change a file's stamp, so the listing learns it here.</summary>
+    /// <summary>Reads a manifest anew. Damage need not change a fingerprint, so the listing learns it here.</summary>
     public BackupFile? Find(IBackupStore store, string name)
     {
         try
