@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs two of each sample side by side, and checks what samples/README.md promises. Needs `dotnet build` first.
+# Runs two of each sample side by side, and checks what samples/README.md promises. Needs `dotnet build -c Whole` first.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=.ci/programs.sh

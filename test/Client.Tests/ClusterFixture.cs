@@ -9,7 +9,7 @@ namespace GrainDb.Client.Tests;
 /// <summary>One cluster for all tests that kill no node. Each of them uses keys of its own.</summary>
 public sealed class ClusterFixture : IAsyncLifetime
 {
-    /// <summary>The longest limit, because a busy machine can stand still for more than the usual ten seconds.</summary>
+    /// <summary>The longest limit, because a busy machine can stand still for more than ten seconds.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     public GrainDbCluster Cluster { get; private set; } = null!;

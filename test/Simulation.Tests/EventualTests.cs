@@ -26,6 +26,12 @@ public sealed class EventualTests
     private const string Returned = "was taken away by";
     private const string Unlisted = "is not listed";
 
+    [Theory]
+    [InlineData(nameof(EventualScenario.None))]
+    [InlineData(nameof(EventualScenario.Regions))]
+    public void The_first_seed_keeps_all_promises(string scenario) =>
+        Progress.Exceeds(0, Run(1, Enum.Parse<EventualScenario>(scenario), policy: null)[0].Succeeded, "successes");
+
     [Fact, OnlyInCi]
     public void No_seed_breaks_a_promise()
     {

@@ -26,6 +26,13 @@ public sealed class SeedTests
     }
 
     [Fact]
+    public void The_first_seeds_with_regions_and_with_moves_keep_all_promises()
+    {
+        Assert.Empty(Run.One(1, new RunOptions { Regions = true }, Trace.None).Violations);
+        Assert.Empty(Run.One(1, new RunOptions { Moves = true, Scenario = Scenario.None }, Trace.None).Violations);
+    }
+
+    [Fact]
     public void No_seed_of_transactions_breaks_a_promise()
     {
         var violations = new List<string>();

@@ -12,7 +12,7 @@ public sealed class BackupVerbTests : IDisposable
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
-    [Fact, OnlyInCi]
+    [Fact]
     public async Task A_users_silo_backs_up_by_itself_and_the_status_tells_how_that_goes()
     {
         var directory = Path.Combine(_root, "backups");

@@ -7,8 +7,8 @@ using Orleans.Serialization;
 
 namespace GrainDb.Server.Tests;
 
-[Collection(nameof(UserSilo))]
-public sealed class LocalDatabaseTests(UserSilo silo)
+/// <summary>It has its own silo, so that its first call meets a node that is not ready.</summary>
+public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
 {
     private readonly LocalKeyspace<int> _numbers = silo.Db.Keyspace<int>("default");
 

@@ -29,7 +29,7 @@ public sealed class RestoredMomentsTests : IDisposable
 
     public void Dispose() => _backups.Dispose();
 
-    [Fact, OnlyInCi]
+    [Fact]
     public async Task Backups_under_transfers_restore_to_any_moment_with_sum_versions_and_history()
     {
         await using var nodes = await BackupCluster.StartAsync(3, _backups);

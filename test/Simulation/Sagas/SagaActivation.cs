@@ -159,7 +159,11 @@ internal sealed class SagaActivation
         if (_driver.IsDisplaced || State?.UpdatedAt < _failedOverAt)
             _world.Fail($"{step} is called by a displaced activation, or by a state from before a failover");
         if (State is not { } state)
-            return; // the run has failed above
+        {
+            _world.Fail($"{step} is called by an activation without a durable state");
+            return;
+        }
+
         var isAnswered = false;
         _services.Send(SagaCall.Of(state, call.Step, call.IsUndo, call.Attempt), call.Step.Step.Kind, Answer);
         _world.Schedule(call.Step.Step.Timeout, null, () =>
