@@ -115,7 +115,10 @@ internal static class EngineServices
         {
             Settings = provider.GetRequiredService<NodeOptions>(),
             Storage = provider.GetRequiredService<StorageOptions>(),
-            Replication = provider.GetRequiredService<ReplicationOptions>(),
+            Replication = provider.GetRequiredService<ReplicationOptions>() with
+            {
+                ClocksMayFreeze = provider.GetRequiredService<NodeOptions>().ClocksMayFreeze,
+            },
             Control = provider.GetRequiredService<ControlOptions>(),
             Eventual = provider.GetRequiredService<EventualOptions>(),
             Time = provider.GetRequiredService<TimeProvider>(),

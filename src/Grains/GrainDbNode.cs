@@ -59,7 +59,7 @@ public static class GrainDbNode
         );
         var services = silo.Services;
         services.PostConfigure<LoggerFilterOptions>(FormerLogCategories.Apply);
-        services.TryAddSingleton(TimeProvider.System);
+        AddClock(services);
         services.TryAddSingleton<IWalFileSystem>(provider => new MeteredFileSystem(
             new NativeFileSystem(),
             provider.GetRequiredService<TimeProvider>()
@@ -113,5 +113,15 @@ public static class GrainDbNode
         services.AddPart<RangeAvailability>();
         services.AddPart<DatabaseMembership>();
         return silo;
+    }
+
+    /// <summary>Orleans has registered the system's clock by now. Any other one is the host's, and stays.</summary>
+    private static void AddClock(IServiceCollection services)
+    {
+        var registered = services.LastOrDefault(service =>
+            service.ServiceType == typeof(TimeProvider) && !service.IsKeyedService
+        );
+        if (registered is null || registered.ImplementationInstance == TimeProvider.System)
+            services.AddSingleton(BootClock.OrSystem);
     }
 }

@@ -50,6 +50,7 @@ public sealed class BrokenTransactionTests
     [InlineData(nameof(TransactionFaults.HistoryPastIntent), nameof(Scenario.None), 1)]
     [InlineData(nameof(TransactionFaults.DieForDecided), nameof(Scenario.ClocksApart), 9)]
     [InlineData(nameof(TransactionFaults.FreeWithoutOverlay), nameof(Scenario.ClocksApart), 1)]
+    [InlineData(nameof(CoordinatorFaults.BeginByFrozenClock), nameof(Scenario.FrozenMachine), 1)]
     [InlineData(nameof(CoordinatorFaults.TrustClaim), nameof(Scenario.ClocksApart), 1)]
     [InlineData(nameof(CoordinatorFaults.CommitAfterRefusal), nameof(Scenario.ClocksApart), 5)]
     [InlineData(nameof(CoordinatorFaults.RefuseRepeatedWrites), nameof(Scenario.ClocksApart), 1)]

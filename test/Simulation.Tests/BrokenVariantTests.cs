@@ -24,6 +24,7 @@ public sealed class BrokenVariantTests
     [InlineData(nameof(ReplicationFaults.ForgetLease), nameof(Scenario.StaleLease), 4)]
     [InlineData(nameof(ReplicationFaults.RecoveringVotes), nameof(Scenario.LostData), 1)]
     [InlineData(nameof(ReplicationFaults.ReadWithoutLease), nameof(Scenario.StaleLease), 9)]
+    [InlineData(nameof(ReplicationFaults.TrustFrozenLease), nameof(Scenario.FrozenMachine), 3)]
     [InlineData(nameof(ReplicationFaults.CloseTooEarly), nameof(Scenario.LooseEnd), 1)]
     [InlineData(nameof(ReplicationFaults.UnfencedFetch), nameof(Scenario.SourceMovesOn), 1)]
     [InlineData(nameof(ReplicationFaults.NoLowWater), nameof(Scenario.Transfers), 1)]

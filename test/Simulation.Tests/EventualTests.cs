@@ -56,6 +56,14 @@ public sealed class EventualTests
         Progress.Exceeds(Few * 50, results.Sum(result => result.Succeeded), "operations succeeded");
     }
 
+    [Fact, OnlyInCi]
+    public void No_seed_with_regions_that_are_removed_breaks_a_promise()
+    {
+        var seeds = Effort.Of(1, 40);
+        var results = Run(seeds, EventualScenario.RemovedRegions, policy: null);
+        Progress.Exceeds(seeds / 2, results.Sum(result => result.Moves), "moves");
+    }
+
     [Theory]
     [InlineData(ConflictPolicy.ObservedRemoveSet)]
     [InlineData(ConflictPolicy.LastWriterWinsMap)]
@@ -92,6 +100,7 @@ public sealed class EventualTests
     [InlineData(nameof(EventualFaults.ForgetBeforeHandOver), nameof(EventualScenario.LeavingWriter), Lost, 3)]
     [InlineData(nameof(EventualFaults.ReplaceOutdated), nameof(EventualScenario.ReturningDirectory), Lost, 4)]
     [InlineData(nameof(EventualFaults.SingleSet), nameof(EventualScenario.CutOffMove), Lost, 11)]
+    [InlineData(nameof(EventualFaults.ShrinkAtOnce), nameof(EventualScenario.RemovedRegions), Lost, 3)]
     [InlineData(nameof(EventualFaults.CountRemoteReplicas), nameof(EventualScenario.Regions), Lost, 3)]
     [InlineData(nameof(EventualFaults.EachAsQuorum), nameof(EventualScenario.Regions), Lost, 10)]
     [InlineData(nameof(EventualFaults.NoReadRepair), nameof(EventualScenario.Crowd), Lost, 21)]

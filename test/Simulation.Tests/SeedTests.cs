@@ -282,6 +282,16 @@ public sealed class SeedTests
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
     }
 
+    [Theory, OnlyInCi]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void No_seed_with_a_frozen_machine_breaks_a_promise(bool hasTransactions) =>
+        Assert.All(Enumerable.Range(Effort.FirstSeed, Effort.Of(1, 20)), seed =>
+        {
+            var options = new RunOptions { Scenario = Scenario.FrozenMachine, Transactions = hasTransactions };
+            Assert.Empty(Run.One(seed, options, Trace.None).Violations);
+        });
+
     [Fact, OnlyInCi]
     public void No_seed_with_a_cut_during_a_change_of_voters_breaks_a_promise() =>
         Assert.All(Enumerable.Range(Effort.FirstSeed, Effort.Of(2, 20)), seed =>

@@ -9,8 +9,18 @@ using Microsoft.AspNetCore.Http.HttpResults;
 namespace GrainDb.Api.Admin;
 
 /// <summary>Garbage collection has run.</summary>
-/// <param name="Collected">Always true. A failure returns a problem document instead.</param>
-public sealed record GarbageCollected(bool Collected);
+/// <param name="Collected">
+/// Always true: the collection has run, and pending says where it left old versions. A failure returns a problem
+/// document instead.
+/// </param>
+public sealed record GarbageCollected(bool Collected)
+{
+    /// <summary>
+    /// The strong ranges that may still have versions from before their retention. They were idle, had a new leader, or
+    /// kept versions for a transaction, a feed or a backup.
+    /// </summary>
+    public IReadOnlyList<long> Pending { get; init; } = [];
+}
 
 /// <summary>A range whose checkpoint failed.</summary>
 /// <param name="Range">The range.</param>
@@ -52,8 +62,11 @@ internal sealed class AdminApi(IClusterView cluster, ApiOptions options)
     {
         QueryParameters.Read(context);
         using var deadline = Deadline.StartLong(context);
-        await cluster.CollectGarbageAsync(deadline.Token);
-        return TypedResults.Accepted((string?)null, new GarbageCollected(Collected: true));
+        var pending = await cluster.CollectGarbageAndListPendingAsync(deadline.Token);
+        return TypedResults.Accepted(
+            (string?)null,
+            new GarbageCollected(Collected: true) { Pending = [.. pending.Select(range => range.Value)] }
+        );
     }
 
     public async Task<Accepted<ClusterCheckpointed>> CheckpointAsync(HttpContext context)

@@ -22,10 +22,15 @@ internal static class AdminRoutes
             .WithDescription(
                 "Removes versions that are older than their keyspace's retention now, "
                     + "instead of at the next scheduled time, and erases them from the files. "
-                    + "It takes the strong ranges that are in memory, and waits for their leaders."
+                    + "It takes the strong ranges that are in memory, and waits for their leaders. "
+                    + "The answer lists the ranges that may still have such versions."
             )
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
-            .WithAnswer(StatusCodes.Status202Accepted, "The versions are removed.", typeof(GarbageCollected))
+            .WithAnswer(
+                StatusCodes.Status202Accepted,
+                "The versions are removed, except in the pending ranges.",
+                typeof(GarbageCollected)
+            )
             .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
         group
             .MapPost("/checkpoint", (Delegate)api.CheckpointAsync)

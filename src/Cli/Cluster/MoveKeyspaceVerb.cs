@@ -91,6 +91,8 @@ internal sealed class MoveKeyspaceVerb : Verb
                 + $"{Shown.Count(plan.Items("moves").Count, "range")}. It would send up to "
                 + $"{Shown.Size(plan.Number("forecastBytes"))}, in about {plan.Number("forecastSeconds")} s."
         );
+        foreach (var warning in plan.Items("warnings"))
+            output.Line(warning.GetString()!);
         output.Line("To carry it out, add --commit.");
     }
 }

@@ -39,6 +39,8 @@ internal static class EventualFaults
         ReplaceOutdated = new(),
         // While a partition moves the levels are met among the members before only.
         SingleSet = new(),
+        // Regions leave a partition before the replicas that stay were compared with theirs.
+        ShrinkAtOnce = new(),
         // A write at level local counts the replicas of other regions too.
         CountRemoteReplicas = new(),
         // Level each is met by a majority of all replicas.

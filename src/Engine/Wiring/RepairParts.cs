@@ -30,7 +30,7 @@ internal sealed class RepairParts
             time
         );
         Damaged = new(nodes, store, leaders, catalog, elections, time, host.Log<DamagedReplicas>());
-        Damage = new(nodes, catalog, control.Requests, elections, time, host.Log<DamagedReplicas>());
+        Damage = new(nodes, catalog, control.Requests, elections, host.Clock, time, host.Log<DamagedReplicas>());
         Filling = new(nodes, store, catalog, elections, host.Log<ReplacedReplicas>());
         Fencing = new(
             store,

@@ -137,6 +137,9 @@ internal sealed class RequestParts : IDisposable
                     : id,
             AreClocksRemote = () => host.Nodes.HasLinkedRegions,
             ReadClocks = new NodeClocks(host.Nodes, host.Time).ReadAsync,
+            ReadPresent = host.Replication.ClocksMayFreeze
+                ? new NodeClocks(host.Nodes, host.Time).ReadPresentAsync
+                : null,
             Random = host.Secrets,
         };
 }

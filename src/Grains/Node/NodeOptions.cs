@@ -112,6 +112,12 @@ public sealed class NodeOptions : INodeSettings
     /// <summary>The largest value that a client may write, in bytes.</summary>
     public int MaxValueBytes { get; set; } = Interfaces.Keys.KeyLimits.DefaultMaxValueBytes;
 
+    /// <summary>
+    /// Whether the host may freeze the machine together with all its clocks, as some hypervisors do. The node then asks
+    /// other nodes before it answers a read of the present or begins a transaction, which costs a round trip.
+    /// </summary>
+    public bool ClocksMayFreeze { get; set; }
+
     /// <summary>The version of the program that runs the node.</summary>
     internal string Version { get; init; } = ProgramVersion.Of(typeof(NodeOptions).Assembly);
 

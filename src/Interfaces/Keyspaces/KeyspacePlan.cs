@@ -27,7 +27,11 @@ public sealed record KeyspacePlan(
     double ForecastSeconds,
     IReadOnlyList<WriteCost> WritesBefore,
     IReadOnlyList<WriteCost> WritesAfter
-);
+)
+{
+    /// <summary>What an operator should know before the change, such as writes that reads may miss.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+}
 
 /// <summary>What would happen to the part of a range that lies under one rule.</summary>
 /// <param name="Range">The range as it is now.</param>

@@ -72,6 +72,16 @@ public interface IClusterView
     Task CollectGarbageAsync(CancellationToken cancellationToken);
 
     /// <summary>
+    /// Does the same, and returns the strong ranges that may still have versions from before their retention: those
+    /// without a leader in memory, and those that had to keep such versions.
+    /// </summary>
+    async Task<IReadOnlyList<RangeId>> CollectGarbageAndListPendingAsync(CancellationToken cancellationToken)
+    {
+        await CollectGarbageAsync(cancellationToken);
+        return [];
+    }
+
+    /// <summary>
     /// Null when this node is ready: its silo is active, its storage is healthy, and it reaches the catalog. Else
     /// why not.
     /// </summary>

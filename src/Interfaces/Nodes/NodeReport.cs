@@ -104,6 +104,13 @@ public sealed record ReplicaReport
     /// </summary>
     [Id(50)]
     public bool IsDamagedPartition { get; init; }
+
+    /// <summary>
+    /// The version of the configuration under which an eventual replica last finished a comparison with all others.
+    /// Null if it has finished none since its node started, and from nodes of 0.5.0.
+    /// </summary>
+    [Id(51)]
+    public long? ComparedUnder { get; init; }
 }
 
 /// <summary>The replicas of a node.</summary>

@@ -1,6 +1,7 @@
 using GrainDb.Api.Admin;
 using GrainDb.Engine.Storage;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
@@ -37,7 +38,7 @@ internal sealed class HostedMember(MemberOptions options, NodeOptions node, ISer
         _member = await GroupMember.StartAsync(
             options,
             services.GetRequiredService<DirectoryOwnership>(),
-            TimeProvider.System,
+            BootClock.OrSystem,
             services.GetRequiredService<ILoggerFactory>(),
             _stopping.Token
         );

@@ -178,6 +178,7 @@ public sealed record NodePlan(
             BootstrapNodes = bootstrap,
             HttpEndpoint = url,
             MaxValueBytes = options.MaxValueBytes,
+            ClocksMayFreeze = options.ClocksMayFreeze,
             SagaHttp = options.SagaHttp,
             SagaRetention = options.SagaRetention,
             Idempotency = options.Idempotency,

@@ -49,6 +49,8 @@ public abstract record ServerOptions(SettingValues Values)
 
     public int MaxValueBytes => Values.Get(Settings.MaxValueBytes);
 
+    public bool ClocksMayFreeze => Values.Get(Settings.ClocksMayFreeze);
+
     public ReplicationOptions Replication =>
         ReplicationOptions.Default with
         {

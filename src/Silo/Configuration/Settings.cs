@@ -291,6 +291,14 @@ public static class Settings
         Default = $"{KeyLimits.DefaultMaxValueBytes}",
     };
 
+    public static readonly Setting<bool> ClocksMayFreeze = new("ClocksMayFreeze", SettingScope.Both, text =>
+        Flag(text.Value)
+    )
+    {
+        Default = "false",
+        Format = mayFreeze => mayFreeze ? "true" : "false",
+    };
+
     public static readonly Setting<int> RetainedLogMegabytes = new(
         "RetainedLogMegabytes",
         SettingScope.Both,
@@ -531,6 +539,7 @@ public static class Settings
         Probes,
         NewAdminKey,
         MaxValueBytes,
+        ClocksMayFreeze,
         RetainedLogMegabytes,
         SnapshotMegabytesPerSecond,
         CheckpointMegabytesPerSecond,

@@ -199,7 +199,7 @@ public sealed class Server : IAsyncDisposable
             logging.Services.PostConfigure<LoggerFilterOptions>(FormerLogCategories.Apply);
         });
         var ownership = OwnershipOf(node.Name, node.NodeDirectory);
-        _member = await GroupMember.StartAsync(node.Member, ownership, TimeProvider.System, _memberLogs, shutdown);
+        _member = await GroupMember.StartAsync(node.Member, ownership, BootClock.OrSystem, _memberLogs, shutdown);
         _readyLines.Cluster = _member.Directory;
         return [.. NodePlan.For(_options, _size).Select(_member.Complete)];
     }

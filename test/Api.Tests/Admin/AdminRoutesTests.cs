@@ -25,7 +25,12 @@ public sealed class AdminRoutesTests : IAsyncLifetime
     [Fact]
     public async Task Garbage_is_collected_on_demand()
     {
-        Assert.Equal(HttpStatusCode.Accepted, (await _server.SendAsync(HttpMethod.Post, "/v1/admin/gc")).StatusCode);
+        var response = await _server.SendAsync(HttpMethod.Post, "/v1/admin/gc");
+        Assert.Equal(HttpStatusCode.Accepted, response.StatusCode);
+        Assert.Equal(
+            """{"collected":true,"pending":[7]}""",
+            await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
+        );
         Assert.Equal(1, _server.Cluster.Collections);
     }
 

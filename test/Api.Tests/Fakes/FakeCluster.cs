@@ -174,6 +174,12 @@ internal sealed class FakeCluster : IClusterView
         Collections++;
     }
 
+    public async Task<IReadOnlyList<RangeId>> CollectGarbageAndListPendingAsync(CancellationToken cancellationToken)
+    {
+        await CollectGarbageAsync(cancellationToken);
+        return [new(7)];
+    }
+
     public Task<string?> GetReadinessAsync(CancellationToken cancellationToken) => Task.FromResult<string?>(null);
 
     private static RangeStatus Status(long id, string keyspace, byte[] start, byte[]? end, ReplicaState state) =>

@@ -43,6 +43,7 @@ public sealed class LeaderViewTests
             volume: null!,
             memory: null!,
             clocks: null!,
+            clock: null!,
             ranges.Live,
             ranges.Health,
             sizes: null!,

@@ -77,6 +77,7 @@ public sealed class LeaderTransferTests
             volume: null!,
             memory: null!,
             clocks: null!,
+            clock: null!,
             ranges.Live,
             ranges.Health,
             sizes: null!,

@@ -1,22 +1,30 @@
 using System.Net;
 using System.Text;
+using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Leases;
 using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Cluster.Tests.Replication;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Replicas;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
+using GrainDb.Grains.Backups;
 using GrainDb.Grains.Hosting;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
+using GrainDb.Simulation;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Recovery;
@@ -122,6 +130,104 @@ public sealed class GiveUpTests
 
         await cluster.UntilGoneAsync(node, "default/lock");
     }
+
+    [LongFact]
+    public async Task Backups_and_feeds_do_not_go_on_past_given_up_keys_also_after_a_crash_of_the_command()
+    {
+        using var backups = new TestDirectory();
+        await using var nodes = await BackupCluster.StartAsync(1, backups);
+        var cluster = nodes.Cluster;
+        var range = await BackUpAndDamageAsync(nodes);
+        await using var feed = (await OpenFeedAsync(cluster, from: null)).Stream!;
+
+        var cutShort = ActivatorUtilities.CreateInstance<RangeDamage>(
+            cluster.Nodes[0].Services,
+            OrderDropper.Around(cluster.Service<INodes>(0)),
+            cluster.Service<CatalogCache>(0)
+        );
+        await Assert.ThrowsAsync<GrainDbException>(() => GiveUpAsync(cluster, cutShort, range));
+
+        ChangeBatch last = default;
+        await cluster.UntilAsync(async () => (last = await feed.NextAsync(TimeSpan.Zero, Token)).End is not null);
+        Assert.Equal(ErrorCode.CursorCompacted, last.End!.Code);
+        await cluster.KillAsync(cluster.Nodes[0]);
+        await cluster.RestartAsync(cluster.Nodes[0]);
+        Assert.Contains(
+            "keyspace 'damaged' cannot be read",
+            await nodes.ErrorOfAsync(await nodes.BeginAsync(new BackupRequest("between", Since: "full"))),
+            StringComparison.Ordinal
+        );
+
+        await GiveUpAsync(cluster, cluster.Service<IRangeDamage>(0), range);
+
+        Assert.False(await IsRestoredAsync(nodes));
+        var now = (await cluster.GetAsync(0, "damaged", "a")).ReadTimestamp;
+        Assert.Equal(
+            ErrorCode.CursorCompacted,
+            (await OpenFeedAsync(cluster, last.Position with { Timestamp = now })).Failure?.Code
+        );
+        Assert.Equal(
+            ErrorCode.CursorCompacted,
+            (await OpenFeedAsync(cluster, last.Position with { Incarnation = 0 })).Failure?.Code
+        );
+        await using var fromScan = (await OpenFeedAsync(cluster, new(now, Delivered: 0, Incarnation: 0))).Stream!;
+        await using var fromCursor = (await OpenFeedAsync(cluster, fromScan.Position)).Stream;
+        Assert.NotNull(fromCursor);
+
+        await nodes.BackUpAsync(new("later", Since: "next"));
+        Assert.Equal((false, true), (IsIncremental("next"), IsIncremental("later")));
+
+        bool IsIncremental(string name) =>
+            cluster.Service<StoredBackups>(0) is var stored
+            && stored
+                .Find(stored.Store, name)!
+                .Manifest.Parts.Single(part => part.Keyspace.Name == "damaged")
+                .IsIncremental;
+    }
+
+    [LongFact]
+    public async Task Without_its_row_in_the_catalog_giving_up_lets_a_backup_restore_the_older_value()
+    {
+        using var backups = new TestDirectory();
+        await using var nodes = await BackupCluster.StartAsync(1, backups);
+        var range = await BackUpAndDamageAsync(nodes);
+
+        using (DeliberateErrors.Make(typeof(DamageFaults), nameof(DamageFaults.GiveUpUnnoted)))
+            await GiveUpAsync(nodes.Cluster, nodes.Cluster.Service<IRangeDamage>(0), range);
+
+        Assert.True(await IsRestoredAsync(nodes));
+    }
+
+    /// <summary>The backup "full" has an older value of the damaged key.</summary>
+    private static async Task<RangeId> BackUpAndDamageAsync(BackupCluster nodes)
+    {
+        var cluster = nodes.Cluster;
+        await cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "damaged" }, Token);
+        Assert.Null((await cluster.PutAsync(0, "damaged", "a", "older")).Failure);
+        var range = ForcedFailoverTests.RangesOf(cluster.Nodes[0], "damaged")[0].Id;
+        var replica = cluster.Service<ReplicaHost>(0).FindOpen(range)!.Replica;
+        await FlushAsync(cluster, replica);
+        await nodes.BackUpAsync(new("full"));
+        Assert.Null((await cluster.PutAsync(0, "damaged", "a", Large)).Failure);
+        await FlushAsync(cluster, replica);
+        Damage(replica, isKnown: true);
+        return range;
+    }
+
+    /// <summary>Whether the incremental backup "next" brings the key back.</summary>
+    private static async Task<bool> IsRestoredAsync(BackupCluster nodes)
+    {
+        await nodes.BackUpAsync(new("next", Since: "full"));
+        await nodes.RestoreAsync(new("next", Keyspace: "damaged", As: "copy"));
+        var read = await nodes.Cluster.GetAsync(0, "copy", "a");
+        Assert.Null(read.Failure);
+        return read.Found;
+    }
+
+    private static ValueTask<ChangeFeedOpening> OpenFeedAsync(GrainDbCluster cluster, FeedPosition? from) =>
+        cluster
+            .Service<IChangeFeed>(0)
+            .OpenAsync(new("damaged", default, from, IsConnected: true), Hanging.Limit, Token);
 
     private static async Task GiveUpAsync(GrainDbCluster cluster, IRangeDamage damage, RangeId range)
     {

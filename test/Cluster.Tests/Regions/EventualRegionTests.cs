@@ -140,6 +140,12 @@ public sealed class EventualRegionTests
         foreach (var node in cluster.Nodes)
             node.Services.GetRequiredService<NodeOptions>().DeadNodeTimeout = TimeSpan.FromSeconds(5);
         await cluster.UntilAsync(() => Task.FromResult(meta.Current!.Lost.IsSupersetOf(["us1", "us2", "us3"])));
+        Assert.StartsWith(
+            "Region us does not answer.",
+            Assert.Single(await WarningsAsync("eu", "ap")),
+            StringComparison.Ordinal
+        );
+        Assert.Empty(await WarningsAsync("eu", "us"));
         await SendAsync(cluster.Nodes[eu], HttpMethod.Patch, "/v1/keyspaces/carts", """{"regions":["eu","ap"]}""");
         await UntilReplicasAsync(6);
         await PutAsync(us, Many / 10, "us alone");
@@ -152,6 +158,13 @@ public sealed class EventualRegionTests
         await cluster.RefreshViewsAsync();
         await cluster.CutRegionAsync("us");
         await CheckAsync(us, Many / 10, "eu", "us", "us alone");
+
+        async Task<string[]> WarningsAsync(params string[] regions)
+        {
+            var body = JsonSerializer.Serialize(new { regions });
+            var plan = await SendAsync(cluster.Nodes[eu], HttpMethod.Post, "/v1/keyspaces/carts/plan", body);
+            return [.. plan.GetProperty("warnings").EnumerateArray().Select(warning => warning.GetString()!)];
+        }
 
         Task UntilReplicasAsync(int replicas) =>
             cluster.UntilAsync(() =>

@@ -272,7 +272,8 @@ public sealed class RegionPlacementTests
             "home",
             new KeyspacePatch(null) { Regions = Wide },
             _ => new RangeSize(1, 100),
-            bytes => bytes.Count()
+            bytes => bytes.Count(),
+            isUp: _ => true
         );
 
         Assert.Equal((0, 12 * 200, 12), (plan.Splits, plan.ForecastBytes, plan.ForecastSeconds));

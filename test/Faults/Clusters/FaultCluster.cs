@@ -155,6 +155,18 @@ internal sealed class FaultCluster : IAsyncDisposable
     public Task ReadyAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(Nodes.Select(node => node.ReadyAsync(cancellationToken)));
 
+    /// <summary>Waits for something. Fails if it takes too long, or if a node has ended.</summary>
+    public async Task UntilAsync(string what, Func<Task<bool>> happened)
+    {
+        var waited = System.Diagnostics.Stopwatch.StartNew();
+        while (!await happened())
+        {
+            RequireAllRunning();
+            Xunit.Assert.True(waited.Elapsed < Hanging.Limit, $"not after {Hanging.Limit.TotalSeconds} s: {what}");
+            await Task.Delay(200, Xunit.TestContext.Current.CancellationToken); // between two questions
+        }
+    }
+
     public IReadOnlyList<ClusterNode> Others(ClusterNode node) => [.. Nodes.Where(other => other != node)];
 
     /// <summary>The ranges of the keyspace as one node sees them; null when it does not answer.</summary>

@@ -71,10 +71,10 @@ internal sealed class RegionRun : IAsyncDisposable
         try
         {
             using var calls = new EventualCalls(ClientPatience.Unhurried, Token);
-            await UntilAsync(cluster, "the first keyspaces have their replicas", async () =>
+            await cluster.UntilAsync("the first keyspaces have their replicas", async () =>
                 await IsSettledAsync(calls, cluster)
             );
-            await UntilAsync(cluster, "the keyspace is created", async () =>
+            await cluster.UntilAsync("the keyspace is created", async () =>
                 (
                     await calls.SendAsync(HttpMethod.Put, cluster.Nodes[0], $"keyspaces/{FaultCluster.Keyspace}", Rules)
                 ).IsDone
@@ -162,23 +162,12 @@ internal sealed class RegionRun : IAsyncDisposable
         return leader!;
     }
 
-    public Task UntilAsync(string what, Func<Task<bool>> happened) => UntilAsync(Cluster, what, happened);
+    public Task UntilAsync(string what, Func<Task<bool>> happened) => Cluster.UntilAsync(what, happened);
 
     public async ValueTask DisposeAsync()
     {
         Calls.Dispose();
         await Run.DisposeAsync();
-    }
-
-    private static async Task UntilAsync(FaultCluster cluster, string what, Func<Task<bool>> happened)
-    {
-        var waited = System.Diagnostics.Stopwatch.StartNew();
-        while (!await happened())
-        {
-            cluster.RequireAllRunning();
-            Assert.True(waited.Elapsed < Hanging.Limit, $"not after {Hanging.Limit.TotalSeconds} s: {what}");
-            await Task.Delay(200, Token); // between two questions to other processes
-        }
     }
 
     /// <summary>

@@ -70,6 +70,7 @@ internal sealed partial class ScenarioRunner
                     Scenario.SourceMovesOn => SourceMovesOnAsync(),
                     Scenario.OldVoters => OldVotersAsync(),
                     Scenario.HalfChange => HalfChangeAsync(),
+                    Scenario.FrozenMachine => FrozenMachineAsync(),
                     _ => TransfersAsync(),
                 }
             );
@@ -87,6 +88,30 @@ internal sealed partial class ScenarioRunner
 
         _director.Place(others[_random.Next(others.Count)].Name);
         await DelayAsync(500);
+    }
+
+    /// <summary>Now and then it wakes cut off from the others, and so does not hear of its successor.</summary>
+    private async Task FrozenMachineAsync()
+    {
+        if (_director.Serving is not { } leader)
+            return;
+        var others = Others(leader.Candidate.Node);
+        var frozen = _random.Next(3) > 0 ? _cluster.MachineOf(leader.Candidate.Node) : others[0];
+        var (duration, noticedAfter) = (_random.Next(200, 1500), _random.Next(1000));
+        frozen.Trace($"is frozen with its clocks for {duration} ms");
+        frozen.Process.Pause(TimeSpan.FromMilliseconds(duration));
+        frozen.Clocks.Freeze(
+            _cluster.World.Now,
+            TimeSpan.FromMilliseconds(duration),
+            TimeSpan.FromMilliseconds(noticedAfter)
+        );
+        if (frozen != others[0])
+            _director.Place(others[_random.Next(others.Count)].Name);
+        if (_random.Next(2) == 0)
+            _cluster.Cut(frozen.Name);
+        await DelayAsync(duration + _random.Next(100));
+        _cluster.Network.Heal();
+        await DelayAsync(noticedAfter);
     }
 
     private async Task LateReleaseAsync()

@@ -95,6 +95,10 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
             _epochs.TryAdd((leader.Range, leader.Epoch), leader.Candidate),
             $"two leaders of epoch {leader.Epoch}"
         );
+
+        // The lease of a frozen leader goes on. The histories show whether it serves by that lease.
+        if (cluster.Profile.Replication.ClocksMayFreeze)
+            return;
         cluster.Expect(
             leader.IsStopped || !leader.HasLease || cluster.Serving(leader.Range) == leader,
             $"two leaders of range {leader.Range} have a lease"

@@ -12,17 +12,23 @@ internal sealed class NodeClock(SimulatedProcess process, ClockFaults faults, Ra
     public static readonly DateTimeOffset Beginning = new(2026, 1, 4, 0, 0, 0, TimeSpan.Zero);
     private static readonly TimeSpan LatestTimer = TimeSpan.FromMilliseconds(2);
 
-    private readonly long _started = process.World.Now;
+    private readonly long _started = process.World.Now - faults.LostUntil(process.World.Now);
 
     /// <summary>Whether it shows the time on which the nodes have agreed, in place of the wall clock.</summary>
     public bool IsAgreed { get; init; }
 
+    private long Lost => faults.LostUntil(process.World.Now);
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    public override long GetTimestamp() => (long)((process.World.Now - _started) * faults.Rate) + 1;
+    public override long GetTimestamp() => (long)((process.World.Now - Lost - _started) * faults.Rate) + 1;
 
     public override DateTimeOffset GetUtcNow() =>
-        Beginning + process.World.Elapsed + faults.WallOffset + (IsAgreed ? faults.Lead : TimeSpan.Zero);
+        Beginning
+        + process.World.Elapsed
+        + faults.WallOffset
+        - faults.BehindAt(process.World.Now)
+        + (IsAgreed ? faults.Lead : TimeSpan.Zero);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
@@ -68,6 +74,19 @@ internal sealed class NodeClock(SimulatedProcess process, ClockFaults faults, Ra
             });
     }
 
-    private void Schedule(TimeSpan dueTime, Action action) =>
-        process.World.Schedule((dueTime / faults.Rate) + (LatestTimer * random.NextDouble()), process, action);
+    /// <summary>A freeze puts the action off by as long as it lasts.</summary>
+    private void Schedule(TimeSpan dueTime, Action action)
+    {
+        var delay = (dueTime / faults.Rate) + (LatestTimer * random.NextDouble());
+        var (due, lost) = (process.World.Now + delay.Ticks, Lost);
+        process.World.Schedule(delay, process, RunIfDue);
+
+        void RunIfDue()
+        {
+            if (Lost > lost && due + Lost - lost - process.World.Now is > 0 and var left)
+                process.World.Schedule(TimeSpan.FromTicks(left), process, RunIfDue);
+            else
+                action();
+        }
+    }
 }

@@ -298,6 +298,8 @@ internal sealed record Profile
                 return ManySplits(random, options);
             case Scenario.LostData:
                 return LostData(random);
+            case Scenario.FrozenMachine:
+                return FrozenMachine(random, options);
             case var chosen:
                 return Scripted(chosen, random);
         }
@@ -414,6 +416,22 @@ internal sealed record Profile
                 [Trouble.CutOffLeader] = 0.3,
             },
         };
+
+    private static Profile FrozenMachine(Random random, RunOptions options)
+    {
+        var profile = Scripted(Scenario.FrozenMachine, random) with
+        {
+            Replication = Fast with { ClocksMayFreeze = true },
+        };
+        return options.Transactions ?? random.Next(2) == 0
+            ? WithTransactions(profile, random) with
+            {
+                IsBeyondOffset = false,
+                WallOffset = profile.WallOffset,
+                Clients = 2,
+            }
+            : profile;
+    }
 
     /// <summary>Three voters on a good network, and time for the slowest snapshot.</summary>
     private static Profile LongCatchUp(Random random) =>

@@ -82,4 +82,10 @@ internal enum Scenario
     /// The leader and a newcomer are cut off from the other voters just as the joint configuration is logged.
     /// </summary>
     HalfChange,
+
+    /// <summary>
+    /// A machine stands still together with all its clocks, mostly the leader's, while the others go on. The nodes are
+    /// told that their clocks may freeze.
+    /// </summary>
+    FrozenMachine,
 }

@@ -80,7 +80,7 @@ internal sealed class EventualClient(
         IsDone = true;
     }
 
-    private async Task ReadAsync(string key, string node, EventualLevel level)
+    public async Task ReadAsync(string key, string node, EventualLevel level)
     {
         var (began, timeout, bytes) = (cluster.World.Now, AnyTimeout(), Encoding.UTF8.GetBytes(key));
         var result = await process.CallAsync(node, $"read {key}", timeout, there =>
@@ -90,7 +90,7 @@ internal sealed class EventualClient(
             return;
         Succeeded++;
         var set = result.State.IsEmpty ? DottedSet.Empty : DottedSetCodec.Decode(result.State);
-        history.Read(key, set, began, Majorities.Of(level, _region));
+        history.Read(key, set, began, Reached(level));
         _seen[key] = ContextOf(key, result.Context);
     }
 
@@ -119,7 +119,7 @@ internal sealed class EventualClient(
         if (await SendAsync(node, write, level) is { Failure: null } result)
         {
             Succeeded++;
-            history.Acknowledge(key, result, seen.Seen, Majorities.Of(level, _region), delete);
+            history.Acknowledge(key, result, seen.Seen, Reached(level), delete);
         }
     }
 
@@ -158,12 +158,7 @@ internal sealed class EventualClient(
         if (result is { Failure: null })
         {
             Succeeded++;
-            history.Fields.Acknowledge(
-                operation,
-                result,
-                ContextOf(key, result.Context).Seen,
-                Majorities.Of(level, _region)
-            );
+            history.Fields.Acknowledge(operation, result, ContextOf(key, result.Context).Seen, Reached(level));
         }
         else if (result is { Failure.Outcome: Outcome.NotApplied })
         {
@@ -240,6 +235,11 @@ internal sealed class EventualClient(
         CausalContext.TryDecode(encoded, Encoding.UTF8.GetBytes(key), out var context, out var problem)
             ? context
             : throw new InvalidOperationException(problem);
+
+    private Majorities Reached(EventualLevel level) =>
+        level.Kind == EventualLevelKind.Local && history.LeavingRegions.Contains(_region)
+            ? default
+            : Majorities.Of(level, _region);
 
     private TimeSpan AnyTimeout() => TimeSpan.FromSeconds(process.Any([0.1, 0.1, 0.6, 2]));
 

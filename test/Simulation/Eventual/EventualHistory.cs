@@ -45,6 +45,12 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
     public List<string> ScenarioKeys { get; } = [];
 
     /// <summary>
+    /// The regions, counted from 0, that were asked to leave the keyspace. Another region may serve their clients from
+    /// then on, so the level local promises those nothing.
+    /// </summary>
+    public HashSet<int> LeavingRegions { get; } = [];
+
+    /// <summary>
     /// A write is about to be made; it may take the place of whatever its context has seen from now on, whatever its
     /// client is told.
     /// </summary>

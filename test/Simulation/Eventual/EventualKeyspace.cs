@@ -1,3 +1,5 @@
+using System.Text;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
@@ -16,7 +18,12 @@ internal sealed class EventualKeyspace(SimulatedCluster cluster)
     public bool IsWhole =>
         Partitions.SelectMany(ReplicasOf).All(replica => replica?.Standing is { NeedsRepair: false, IsJoined: true });
 
-    public bool IsMoving => cluster.Catalog.Moves.Any(move => move is not { IsReached: true, Leaving: null or [] });
+    public bool IsMoving =>
+        cluster.Catalog.Moves.Any(move => move is not { IsReached: true, Leaving: null or [] }) || HasLeavingRegions;
+
+    /// <summary>Whether a partition still has replicas in a region that the keyspace does not name.</summary>
+    private bool HasLeavingRegions =>
+        Partitions.Any(row => row.Nodes.Any(node => PartitionCopies.IsGivenUp(cluster.Catalog, row, node)));
 
     /// <summary>Whether all replicas are equal, and nothing is left to do.</summary>
     public bool IsAtRest =>
@@ -55,6 +62,12 @@ internal sealed class EventualKeyspace(SimulatedCluster cluster)
             from region in Enumerable.Range(0, profile.Regions)
             from place in Enumerable.Range(firstPlace + partition, 3)
             select (region * profile.NodesPerRegion) + (place % profile.NodesPerRegion);
+    }
+
+    public RangeDescriptor PartitionOf(string key)
+    {
+        var map = cluster.Catalog.FindKeyspace(Name)!;
+        return map.Find(map.RoutingKeyOf(Encoding.UTF8.GetBytes(key)).Span);
     }
 
     /// <summary>The old and the new replicas; null for one that is not in memory.</summary>

@@ -40,6 +40,10 @@ internal sealed record EventualProfile
     /// <summary>Instead of chance.</summary>
     public EventualScenario Scenario { get; init; }
 
+    /// <summary>Whether chance makes the troubles.</summary>
+    public bool IsByChance =>
+        Scenario is EventualScenario.None or EventualScenario.Regions or EventualScenario.RemovedRegions;
+
     /// <summary>How many regions hold replicas.</summary>
     public int Regions { get; init; } = 1;
 
@@ -70,7 +74,7 @@ internal sealed record EventualProfile
     /// Whether increments carry idempotency keys and are repeated. Not where a move changes who coordinates a key, nor
     /// where a disk may be lost after its states, and not the results beside them, came to others.
     /// </summary>
-    public bool Repeats => !Moves && !LosesDisks;
+    public bool Repeats => !Moves && !LosesDisks && Scenario != EventualScenario.RemovedRegions;
 
     public static TimeSpan Duration => TimeSpan.FromSeconds(12);
 
@@ -139,7 +143,7 @@ internal sealed record EventualProfile
     public EventualProfile WithAnyBounds(Random random, bool? isTiny)
     {
         var isDrawn = random.Next(4) == 0; // always, so that --tiny repeats such a run
-        if (Scenario is not (EventualScenario.None or EventualScenario.Regions) || !(isTiny ?? isDrawn))
+        if (!IsByChance || !(isTiny ?? isDrawn))
             return this;
         var tiny = new TinyValues(random);
         return this with
@@ -170,6 +174,14 @@ internal sealed record EventualProfile
             random.Next(4) == 0
                 ? (EventualScenario)random.Next(1, (int)EventualScenario.Regions)
                 : EventualScenario.None;
+
+        // On the worst network, the change of the catalog would rarely succeed.
+        if (scenario == EventualScenario.RemovedRegions)
+        {
+            var regions = Draw(random, EventualScenario.Regions, policy) with { Scenario = scenario.Value };
+            return regions.Network.LossShare > 0.05 ? regions with { Network = LinkFaults.Good } : regions;
+        }
+
         if (scenario == EventualScenario.Regions)
             return Draw(random, EventualScenario.None, policy) with
             {

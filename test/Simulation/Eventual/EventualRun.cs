@@ -74,7 +74,7 @@ internal static class EventualRun
         var late = new LateAttempts(cluster, racesLimits);
         var clients = Enumerable.Range(1, 4).Select(NewClient).ToList();
         clients.ForEach(client => client.Process.Start(client.RunAsync));
-        var course = new EventualScenarios(cluster, keyspace, NewClient(0));
+        var course = new EventualScenarios(cluster, keyspace, history, NewClient(0));
         course.Run();
         cluster.Mend();
         var rests = cluster.Until(
@@ -105,7 +105,7 @@ internal static class EventualRun
     {
         var world = cluster.World;
         cluster.BeginTroubles();
-        if (cluster.Profile.Eventual!.Scenario is not (EventualScenario.None or EventualScenario.Regions))
+        if (!cluster.Profile.Eventual!.IsByChance)
             return;
         _ = new Troublemaker(cluster);
         if (cluster.Profile.HasAbsences)
@@ -130,11 +130,10 @@ internal static class EventualRun
             .SelectMany(replica => replica!.GetConflicts(Lsn.Zero, int.MaxValue))
             .Select(conflict => conflict.Record)
             .ToList();
-        var map = cluster.Catalog.FindKeyspace(EventualKeyspace.Name)!;
         foreach (var key in EventualClient.Keys.Concat(history.ScenarioKeys))
         {
             var bytes = Encoding.UTF8.GetBytes(key);
-            var row = map.Find(map.RoutingKeyOf(bytes).Span);
+            var row = keyspace.PartitionOf(key);
             var states = keyspace.ReplicasOf(row).Select(each => EventualKeyspace.StateOf(each!, row, bytes)).ToList();
             if (states.Distinct().Count() > 1)
                 cluster.World.Fail($"{key} differs although the trees do not: {string.Join(" | ", states)}");

@@ -50,4 +50,10 @@ internal enum EventualScenario
     /// Only on request.
     /// </summary>
     Regions,
+
+    /// <summary>
+    /// The same, and one or two regions are taken out of the keyspace just after writes that a majority of the
+    /// remaining replicas has missed. Only on request.
+    /// </summary>
+    RemovedRegions,
 }

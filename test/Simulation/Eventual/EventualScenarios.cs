@@ -12,7 +12,12 @@ namespace GrainDb.Simulation.Eventual;
 /// Follows a scenario again and again, or moves replicas and loses disks by chance. The first node has the catalog's
 /// only replica, so it keeps its disk.
 /// </summary>
-internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspace keyspace, EventualClient client)
+internal sealed class EventualScenarios(
+    SimulatedCluster cluster,
+    EventualKeyspace keyspace,
+    EventualHistory history,
+    EventualClient client
+)
 {
     private readonly EventualProfile _profile = cluster.Profile.Eventual!;
     private readonly Random _random = cluster.World.NewRandom("course");
@@ -31,13 +36,21 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
         && (_profile.Regions == 1 || DiskTroubles.IsEveryVoterSound(cluster, RangeId.Meta))
         && cluster.Machines.All(node => node.Absence is null);
 
+    /// <summary>The removal is tried again if the troubles have let the change of the catalog fail.</summary>
+    private bool IsRemovalDue =>
+        _profile.Scenario == EventualScenario.RemovedRegions
+        && cluster.World.Elapsed - cluster.TroublesBegan > EventualProfile.Duration / 6
+        && cluster.Catalog.FindKeyspace(EventualKeyspace.Name)!.Keyspace.Regions!.Copies.Count == _profile.Regions;
+
     public void Run()
     {
         Array.ForEach(cluster.Names[1..], SetClock);
         while (!cluster.HasFailed && cluster.World.Elapsed - cluster.TroublesBegan < EventualProfile.Duration)
         {
             Wait(100, 600);
-            if (_profile.Scenario is EventualScenario.None or EventualScenario.Regions)
+            if (IsRemovalDue)
+                RemoveRegions();
+            else if (_profile.IsByChance)
                 ByChance();
             else if (Until(() => keyspace is { IsWhole: true, IsMoving: false }))
                 Follow([.. Row.Nodes.OrderBy(_ => _random.Next())]);
@@ -109,6 +122,54 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
         cluster.Network.Heal();
         cluster.Members.Separate(region: null);
     }
+
+    /// <summary>
+    /// A majority of the replicas that stay misses writes. Comparisons fail for a while, so that only the move itself
+    /// can keep reads from missing those writes.
+    /// </summary>
+    private void RemoveRegions()
+    {
+        var all = Enumerable.Range(0, _profile.Regions).ToList();
+        if (history.LeavingRegions.Count == 0)
+            history.LeavingRegions.UnionWith(all.OrderBy(_ => _random.Next()).Take(_random.Next(1, all.Count)));
+        string[] staying = [.. all.Except(history.LeavingRegions).Select(RegionLayout.NameOf)];
+        var key = _profile.Policy is ConflictPolicy.Siblings or ConflictPolicy.LastWriterWins ? client.NewKey() : null;
+        var row = keyspace.PartitionOf(key ?? EventualClient.Keys[0]);
+        var stays = row
+            .Nodes.OrderBy(_ => _random.Next())
+            .ToLookup(name => staying.Contains(cluster.MachineOf(name).Region));
+        string[] behind = [.. stays[true].Take((stays[true].Count() / 2) + 1)];
+        var leaving = stays[false].First();
+
+        CutOff(behind);
+        cluster.Network.Drops = message => message.Content is ExchangeRequest;
+        if (key is not null)
+            Await(() => client.PutAsync(key, leaving, EventualLevel.Quorum));
+        Wait(200, 600);
+        cluster.Network.Heal();
+        cluster.Begin(cluster[cluster.Any(cluster.Names)], node =>
+            node.Catalog.UpdateAsync(view => [WithRegions(view, staying)], CancellationToken.None)
+        );
+        cluster.Until(
+            () => cluster[behind[0]].Catalog.Current?.FindRange(row.Id) is { } known && known.On(leaving) is null,
+            TimeSpan.FromSeconds(_random.Next(2, 5))
+        );
+        CutOff(behind);
+        if (key is not null)
+            Await(() => client.ReadAsync(key, behind[0], EventualLevel.Quorum));
+        Wait(0, 500);
+        cluster.Network.Heal();
+        cluster.Network.Drops = null;
+    }
+
+    private static MetaChange WithRegions(CatalogSnapshot view, string[] regions) =>
+        MetaChange.Put(
+            view.FindKeyspace(EventualKeyspace.Name)!.Keyspace with
+            {
+                Regions = new() { Copies = regions },
+            },
+            KeyspaceState.Active
+        );
 
     private void LostWitness(string[] members)
     {

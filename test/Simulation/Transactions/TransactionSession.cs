@@ -87,7 +87,7 @@ internal sealed class TransactionSession
             Claim = claim?.Select(key => new ConflictKey(DataKeyspace.Name, Encoding.UTF8.GetBytes(key))).ToArray(),
         };
         var begun = await session.CallAsync<TransactionBegun>(node, "begin", ReadTimeout, there =>
-            readOnly
+            readOnly && !cluster.Profile.Replication.ClocksMayFreeze
                 ? new(there.Requests.Open.Begin(there.Requests.Coordinators.DrawId(owner: null), options))
                 : new(there.Requests.Transactions.BeginAsync(options, ReadTimeout, CancellationToken.None))
         );

@@ -59,6 +59,9 @@ public sealed record BackupPart(
     /// <summary>The times whose writes forced failovers have taken from it, oldest first.</summary>
     public IReadOnlyList<LostInterval> Lost { get; init; } = [];
 
+    /// <summary>When damaged keys of the keyspace were last given up; zero if none were.</summary>
+    public Timestamp GivenUpAt { get; init; }
+
     /// <summary>Of an eventual keyspace whose replicas agreed, see <see cref="PartitionDigests"/>; else null.</summary>
     public string? Digest { get; init; }
 

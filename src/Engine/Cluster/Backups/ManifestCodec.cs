@@ -79,6 +79,7 @@ internal static partial class ManifestCodec
         {
             Digest = part.Digest,
             DeletedAt = part.DeletedAt.IsZero ? null : part.DeletedAt.ToString(),
+            GivenUpAt = part.GivenUpAt.IsZero ? null : part.GivenUpAt.ToString(),
             Lost = NullIfEmpty([
                 .. part.Lost.Select(lost => new Interval(lost.After.ToString(), lost.UpTo.ToString())),
             ]),
@@ -96,6 +97,7 @@ internal static partial class ManifestCodec
         {
             Digest = part.Digest,
             DeletedAt = part.DeletedAt is null ? Timestamp.Zero : Parse(part.DeletedAt),
+            GivenUpAt = part.GivenUpAt is null ? Timestamp.Zero : Parse(part.GivenUpAt),
             Lost =
             [
                 .. WithoutNull(part.Lost ?? []).Select(lost => new LostInterval(Parse(lost.After), Parse(lost.UpTo))),
@@ -230,6 +232,9 @@ internal static partial class ManifestCodec
 
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public string? DeletedAt { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public string? GivenUpAt { get; init; }
     }
 
     private sealed record Interval(string After, string UpTo);

@@ -60,7 +60,16 @@ internal sealed class CatalogSnapshot
         var byKeyspace = ranges.ToLookup(range => range.Keyspace);
         _keyspaces = keyspaces.ToFrozenDictionary(
             row => row.Keyspace.Name,
-            row => new KeyspaceMap(row, byKeyspace[row.Keyspace.Name]) { Failovers = FailoversOf(row.Keyspace) }
+            row => new KeyspaceMap(row, byKeyspace[row.Keyspace.Name])
+            {
+                Failovers = FailoversOf(row.Keyspace),
+
+                // A node of 0.5.0 leaves the row behind when it deletes an earlier keyspace of this name.
+                GivenUpAt = rows.GiveUps.Find(given =>
+                    given.Keyspace == row.Keyspace.Name && given.At > row.Keyspace.CreatedAt
+                )?.At
+                    ?? Timestamp.Zero,
+            }
         );
         _ranges = ranges.ToFrozenDictionary(range => range.Id);
         _moves = rows.Moves.Where(move => _ranges.ContainsKey(move.Range)).ToFrozenDictionary(move => move.Range);
@@ -101,6 +110,8 @@ internal sealed class CatalogSnapshot
         public List<PlanRow> Plans { get; } = [];
 
         public List<SweepRow> Sweeps { get; } = [];
+
+        public List<GiveUpRow> GiveUps { get; } = [];
 
         public List<FailoverRow> Failovers { get; } = [];
 
@@ -461,6 +472,9 @@ internal sealed class CatalogSnapshot
                     break;
                 case MetaRows.SweepPrefix:
                     known.Sweeps.Add(row.As<SweepRow>());
+                    break;
+                case MetaRows.GiveUpPrefix:
+                    known.GiveUps.Add(row.As<GiveUpRow>());
                     break;
                 case MetaRows.PlanPrefix:
                     known.Plans.Add(row.As<PlanRow>());

@@ -35,12 +35,20 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
     /// <summary>The forced failovers that replaced ranges of it, oldest first.</summary>
     public IReadOnlyList<FailoverRow> Failovers { get; init; } = [];
 
+    /// <summary>When damaged keys of it were last given up (<see cref="GiveUpRow"/>); zero if none were.</summary>
+    public Timestamp GivenUpAt { get; init; }
+
     /// <summary>
     /// Identifies its history among all that keyspaces of its name have had. Its first range works as an id: range ids
     /// are never used again, and a split leaves the lower part its id. A forced failover takes writes back, whichever
     /// ranges it replaces, so its timestamp is the id from then on. All keyspaces of one failover share that id.
+    /// Giving up damaged keys changes the id in the same way.
     /// </summary>
-    public long HistoryId => Failovers is [.., var last] ? (long)last.SwitchedAt.Value : _ranges[0].Id.Value;
+    public long HistoryId =>
+        Math.Max(
+            (long)GivenUpAt.Value,
+            Failovers is [.., var last] ? (long)last.SwitchedAt.Value : _ranges[0].Id.Value
+        );
 
     /// <summary>Whether it is being deleted.</summary>
     public bool IsGoing => State is KeyspaceState.Deleting or KeyspaceState.Closed;

@@ -174,6 +174,7 @@ internal static class MetaRows
     public const string FailoverPrefix = "failover/";
     public const string SuccessionPrefix = "succeeded/";
     public const string SweepPrefix = "sweep/";
+    public const string GiveUpPrefix = "giveup/";
     public const string BalancerKey = "balancer";
     public const string RestoredFromKey = "restoredfrom";
     public const string FirstKeyKey = "firstkey";
@@ -200,6 +201,8 @@ internal static class MetaRows
     public static string FailoverKey(string id) => FailoverPrefix + id;
 
     public static string SweepKey(string id) => SweepPrefix + id;
+
+    public static string GiveUpKey(string keyspace) => GiveUpPrefix + keyspace;
 
     public static string BackupJobKey(string id) => BackupJobPrefix + id;
 
@@ -243,4 +246,5 @@ internal static class MetaRows
 [JsonSerializable(typeof(FailoverRow))]
 [JsonSerializable(typeof(SuccessionRow))]
 [JsonSerializable(typeof(SweepRow))]
+[JsonSerializable(typeof(GiveUpRow))]
 internal sealed partial class MetaRowsJson : JsonSerializerContext;

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -25,6 +26,30 @@ internal static class PartitionCopies
             .ToList();
         return regions.Exists(region => region.HasEnough)
             && regions.TrueForAll(region => region.HasEnough || region.IsGivenUp);
+    }
+
+    /// <summary>
+    /// Returns the replicas that stay in a moving partition, and must be compared with all others before the move ends.
+    /// If a region loses replicas, a majority of the new set may consist only of replicas that have missed a write.
+    /// Otherwise there are none, because every such majority has a newcomer or a replica of the write's majority.
+    /// </summary>
+    /// <remarks>
+    /// A node that is gone is left out while every majority of its region has another one. So is a node of 0.5.0,
+    /// which does not report its comparisons.
+    /// </remarks>
+    public static ReplicaDescriptor[] StayersToCompare(CatalogSnapshot snapshot, RangeDescriptor range)
+    {
+        if (snapshot.FindMove(range.Id)?.Incoming is not { } incoming || EventualFaults.ShrinkAtOnce)
+            return [];
+        var shrinks = range
+            .Replicas.GroupBy(replica => snapshot.RegionOf(replica.Node), StringComparer.Ordinal)
+            .Any(region => incoming.Count(replica => snapshot.RegionOf(replica.Node) == region.Key) < region.Count());
+        if (!shrinks)
+            return [];
+        ReplicaDescriptor[] stayers = [.. incoming.Intersect(range.Replicas)];
+        return Array.FindAll(HasEnoughLeft(snapshot, range) ? There(snapshot, stayers) : stayers, replica =>
+            snapshot.FindNode(replica.Node) is not { RecordFormat: < NodeRow.FormatOf060 }
+        );
     }
 
     /// <summary>

@@ -30,6 +30,9 @@ internal static class ReserveRules
             // requests. Its first row takes a new range id, so it does not come here.
             MetaRows.SplitPrefix => true,
 
+            // A damaged run gives no space back until its keys are given up.
+            MetaRows.GiveUpPrefix => true,
+
             // A deleted keyspace keeps its files until the next scheduled backup has saved it. That begins only when
             // any other job has ended.
             MetaRows.BackupJobPrefix => change.Row is not null

@@ -14,7 +14,8 @@ internal static class KeyspacePlans
         string name,
         KeyspacePatch patch,
         Func<RangeId, RangeSize> sizeOf,
-        Func<IEnumerable<long?>, double> secondsOf
+        Func<IEnumerable<long?>, double> secondsOf,
+        Func<string, bool> isUp
     )
     {
         var changed = KeyspacePatches.Apply(snapshot, name, patch);
@@ -80,7 +81,34 @@ internal static class KeyspacePlans
             secondsOf(bytes),
             CostsOf(rings, map.Keyspace, region),
             CostsOf(rings, changed, region)
-        );
+        )
+        {
+            Warnings = [.. WarnOfLeavingRegions(snapshot, map, changed, isUp)],
+        };
+    }
+
+    /// <summary>Names the cases in which the replicas that stay cannot get the writes of those that leave.</summary>
+    private static IEnumerable<string> WarnOfLeavingRegions(
+        CatalogSnapshot snapshot,
+        KeyspaceMap map,
+        KeyspaceDescriptor changed,
+        Func<string, bool> isUp
+    )
+    {
+        if (changed is not { Family: KeyspaceFamily.Eventual, Regions.Copies: var staying })
+            yield break;
+        var leaving = map
+            .Ranges.SelectMany(range => range.Nodes.GroupBy(snapshot.RegionOf, StringComparer.Ordinal))
+            .Where(nodes => nodes.Key is not null && !staying.Contains(nodes.Key, StringComparer.Ordinal))
+            .ToList();
+        var silent = leaving.Where(nodes => nodes.Count(isUp) * 2 < nodes.Count()).Select(nodes => nodes.Key);
+        foreach (var region in silent.Distinct(StringComparer.Ordinal))
+            yield return $"Region {region} does not answer. The change waits until its nodes answer or count as lost. "
+                + "If they count as lost, reads at every level miss the writes that the other regions have not got, "
+                + "until those nodes return.";
+        if (leaving.Count > 0 && !snapshot.AllNodesKnow(NodeRow.FormatOf060))
+            yield return "Some nodes run 0.5.0. Until the operation is done, a read can miss writes that mostly the "
+                + "leaving regions have. Finish the upgrade first to avoid that.";
     }
 
     private static int Copies(KeyspaceMove move) => move.To.Count + move.NewReaders.Count;

@@ -24,6 +24,8 @@ internal readonly record struct KeyspaceRemoval(IReadOnlyList<MetaChange> Rows, 
         if (rows.Count > MaxRows)
             return new(rows[..MaxRows], IsLast: false);
         rows.Add(MetaChange.Delete(MetaRows.RangeKey(map.Ranges[0].Id)));
+        if (!map.GivenUpAt.IsZero)
+            rows.Add(MetaChange.Delete(MetaRows.GiveUpKey(name)));
         rows.Add(MetaChange.Delete(MetaRows.KeyspaceKey(name)));
         return new(rows, IsLast: true);
     }

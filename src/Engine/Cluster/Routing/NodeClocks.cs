@@ -1,6 +1,7 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
 
 namespace GrainDb.Engine.Routing;
 
@@ -11,12 +12,19 @@ internal sealed class NodeClocks(INodes nodes, TimeProvider time)
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMilliseconds(250);
 
     private SharedRounds<Timestamp?>? _rounds;
+    private SharedRounds<Timestamp?>? _nearRounds;
 
     /// <summary>
     /// The highest timestamp that another node knows, zero when there is no other; null when one did not answer.
     /// </summary>
     public Task<Timestamp?> ReadAsync() =>
         LazyInitializer.EnsureInitialized(ref _rounds, () => new(nodes.Scheduler, AskAllAsync)).NextAsync();
+
+    /// <summary>
+    /// The present by the nearest other nodes, zero when no other is up; null when most of them did not answer.
+    /// </summary>
+    public Task<Timestamp?> ReadPresentAsync() =>
+        LazyInitializer.EnsureInitialized(ref _nearRounds, () => new(nodes.Scheduler, AskNearAsync)).NextAsync();
 
     private async Task<Timestamp?> AskAllAsync()
     {
@@ -26,20 +34,35 @@ internal sealed class NodeClocks(INodes nodes, TimeProvider time)
         if (health.IsAnyCutOff || health.Nodes.Values.Count(other => other is { IsRemote: true, IsUp: false }) > 1)
             return null;
         var others = health.Up.Where(name => name != nodes.Self).Select(AskAsync).ToList();
-        var clocks = await Task.WhenAll(others);
+        var clocks = Array.ConvertAll(await Task.WhenAll(others), answer => answer?.Newest ?? Timestamp.Zero);
         return clocks.Contains(Timestamp.Zero) ? null : clocks.DefaultIfEmpty().Max();
     }
 
-    /// <returns>Zero when it did not answer.</returns>
-    private async Task<Timestamp> AskAsync(string name)
+    private async Task<Timestamp?> AskNearAsync()
+    {
+        var health = nodes.Health;
+        var others = health.Up.Where(name => name != nodes.Self).ToLookup(name => health[name].IsRemote);
+        var asked = (others.Contains(false) ? others[false] : others[true]).Select(AskAsync).ToList();
+        var answers = (await Task.WhenAll(asked)).OfType<MetaKnowledge>().ToList();
+        return answers.Count * 2 < asked.Count ? null : answers.Select(PresentOf).DefaultIfEmpty().Max();
+    }
+
+    /// <summary>An idle node has drawn no timestamp for a while, so its time counts too.</summary>
+    private static Timestamp PresentOf(MetaKnowledge answer) =>
+        answer.Clock is { } clock
+            ? Timestamp.Later(answer.Newest, Timestamp.FromParts(clock.Timestamps.ToUnixTimeMilliseconds(), 0))
+            : answer.Newest;
+
+    /// <returns>Null when it did not answer.</returns>
+    private async Task<MetaKnowledge?> AskAsync(string name)
     {
         try
         {
-            return (await nodes.GetMetaKnowledgeAsync(name).WaitAsync(AnswerTimeout, time)).Newest;
+            return await nodes.GetMetaKnowledgeAsync(name).WaitAsync(AnswerTimeout, time);
         }
         catch (Exception)
         {
-            return Timestamp.Zero;
+            return null;
         }
     }
 }

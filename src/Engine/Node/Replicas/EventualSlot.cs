@@ -18,6 +18,7 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
         + "restore a backup, or run `graindb recover`";
 
     private long _lastUsed;
+    private long _comparedUnder = -1;
     private volatile bool _wasClosedDamaged;
 
     /// <summary>In memory; null when it is not.</summary>
@@ -39,6 +40,13 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
     /// <inheritdoc cref="LastAgreement"/>
     public DateTimeOffset? FirstOpened { get; set; }
 
+    /// <inheritdoc cref="ReplicaReport.ComparedUnder"/>
+    public long? ComparedUnder
+    {
+        get => Volatile.Read(ref _comparedUnder) is >= 0 and var version ? version : null;
+        set => Volatile.Write(ref _comparedUnder, value ?? -1);
+    }
+
     /// <summary>Comparing the replica with others does not count.</summary>
     public override TimeSpan IdleFor => time.GetElapsedTime(Volatile.Read(ref _lastUsed));
 
@@ -47,6 +55,7 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
 
     public override ReplicaReport Report(ReplicaReport idle, bool isDiskFull)
     {
+        idle = idle with { ComparedUnder = ComparedUnder };
         if (Replica is not { } replica)
             return idle with { IsDamagedPartition = _wasClosedDamaged };
         var figures = replica.GetFigures();

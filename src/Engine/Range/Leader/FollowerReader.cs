@@ -165,7 +165,7 @@ public sealed class FollowerReader(
         var newest = acceptor.Applier.NewestSnapshot;
         at = asOf.IsZero ? newest : asOf;
         staleness =
-            newest.IsZero ? null
+            newest.IsZero || acceptor.Options.ClocksMayFreeze ? null
             : ReplicationFaults.HalfStaleness ? AgeOf(newest, replica.Clock) / 2
             : AgeOf(newest, replica.Clock);
         if (generation != descriptor.Generation || replica.Bound?.Generation > generation)

@@ -250,7 +250,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         if (await walking is { } unread)
             return HistoryResult.Failed(unread);
         var hasMore = HistoryPage.Cut(versions, limit);
-        if (!leadership.Log!.HasLease && await leadership.ConfirmEpochAsync() is { } unconfirmed)
+        if (!leadership.Log!.IsSurelyLeader && await leadership.ConfirmEpochAsync() is { } unconfirmed)
             return HistoryResult.Failed(unconfirmed);
         var items = versions.ConvertAll(version =>
         {

@@ -180,9 +180,11 @@ public sealed class TransactionDecisions
                 return false;
         }
 
+        // This holds after frozen clocks too: a later leader begins above the deadline, and so commits nothing.
         return now > TransactionDeadline.Of(transaction)
             && now <= TransactionDeadline.RememberedUntil(transaction)
-            && _leadership.Log!.MayAnswer(now);
+            && _leadership.Log is { HasLease: true } log
+            && log.IsReadable(now);
     }
 
     /// <summary>

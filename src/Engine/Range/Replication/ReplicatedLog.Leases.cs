@@ -32,8 +32,12 @@ internal sealed partial class ReplicatedLog
     /// Whether a value that was read at or below <paramref name="at"/> before this call may be answered: no other
     /// leader can have served meanwhile, and the next one begins above that timestamp. Lock-free.
     /// </summary>
-    public bool MayAnswer(Timestamp at) =>
-        ReplicationFaults.ReadWithoutLease || (HasLease && at.Value <= Volatile.Read(ref _readableUntil));
+    public bool MayAnswer(Timestamp at) => ReplicationFaults.ReadWithoutLease || (IsSurelyLeader && IsReadable(at));
+
+    /// <summary>
+    /// Whether no other leader can have served yet. If not, an answer needs <see cref="ConfirmAsync"/>. Lock-free.
+    /// </summary>
+    public bool IsSurelyLeader => (!_options.ClocksMayFreeze || ReplicationFaults.TrustFrozenLease) && HasLease;
 
     /// <summary>Whether the lease is running.</summary>
     public bool HasLease => _time.GetTimestamp() < Volatile.Read(ref _leaseUntil) && !_fenced;

@@ -44,6 +44,8 @@ internal static class ReplicationFaults
         RecoveringVotes = new(),
         // Reads are served without a look at the lease.
         ReadWithoutLease = new(),
+        // A leader whose clocks may freeze serves reads by its lease.
+        TrustFrozenLease = new(),
         // Closed timestamps do not look at what is on its way.
         CloseTooEarly = new(),
         // A successor begins at its own clock, whatever was read before.

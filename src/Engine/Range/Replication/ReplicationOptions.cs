@@ -19,6 +19,12 @@ public sealed record ReplicationOptions
     /// </summary>
     public TimeSpan DriftMargin { get; init; } = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>
+    /// Whether this node's clocks may have stood still without its knowledge. Its lease then proves nothing, and
+    /// neither does the age of its state. Unlike the other options, this one may differ between nodes.
+    /// </summary>
+    public bool ClocksMayFreeze { get; init; }
+
     /// <summary>How old closed timestamps are by the leader's clock.</summary>
     public TimeSpan ClosedLag { get; init; } = TimeSpan.FromMilliseconds(200);
 

@@ -104,6 +104,12 @@ public sealed record CoordinatorContext
     /// </summary>
     internal Func<string, IKeyspaceRoutes?> EvaluatingRoutesOf { get; init; } = static _ => null;
 
+    /// <summary>
+    /// Asks other nodes for the present, see <see cref="FrozenClock"/>. Its result is null if too few have answered.
+    /// Null on a node whose clocks cannot freeze.
+    /// </summary>
+    internal Func<Task<Timestamp?>>? ReadPresent { get; init; }
+
     internal Contention Contention { get; init; } = new();
 
     /// <summary>The range whose leader queues the claims with this smallest key; null for none.</summary>

@@ -31,6 +31,8 @@ internal static class CoordinatorFaults
         EvaluateWithoutLock = new(),
         // A read-only transaction, or a scan of several pages, uses its own node's clock for its snapshot.
         TrustOwnClock = new(),
+        // A node whose clocks may freeze draws snapshots without asking other nodes for the time.
+        BeginByFrozenClock = new(),
         // The commit of a claim's holder ignores the changes since its snapshot.
         TrustClaim = new(),
         // A commit goes on after one of the writes that it brought was refused.

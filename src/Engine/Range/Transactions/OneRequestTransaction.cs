@@ -94,6 +94,8 @@ public sealed class OneRequestTransaction
     public async ValueTask<TransactResult> RunAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var budget = _context.Budget(timeout);
+        if (await FrozenClock.CatchUpAsync(_context, cancellationToken) is { } behind)
+            return TransactResult.Failed(behind);
         var began = _context.Clock.Now();
         HashSet<TransactionId>? used = null;
         var rivalry = Rivalry.None;

@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
@@ -16,7 +17,7 @@ public static class PresentSnapshot
     /// How long to wait for a clock that is ahead by more than the maximum offset. Nodes compare their clocks every
     /// second, and follow one that is ahead correctly. If a clock is wrong, no range can be read at its time.
     /// </summary>
-    private static readonly TimeSpan FollowTimeout = TimeSpan.FromSeconds(2);
+    internal static readonly TimeSpan FollowTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns the options of a transaction. A read-only one gets its snapshot.</summary>
     /// <param name="context">The node's context.</param>
@@ -69,6 +70,14 @@ public static class PresentSnapshot
             if (context.Clock.TryReceive(ahead))
                 return Timestamp.Later(began, ahead);
             await Task.Delay(context.Clock.MaxOffset, context.Time, cancellationToken);
+        }
+
+        // The rest trusts this node's clock.
+        if (context.ReadPresent is not null)
+        {
+            if (await FrozenClock.CatchUpAsync(context, cancellationToken) is { } behind)
+                throw new GrainDbException(behind);
+            (began, started) = (context.Clock.Now(), context.Time.GetTimestamp());
         }
 
         var left = context.Clock.MaxOffset - context.Time.GetElapsedTime(started);

@@ -110,7 +110,7 @@ internal sealed class ChangeFeed(
     {
         var incarnation = map.HistoryId;
         var restored = map.Keyspace.RestoredTo.IsZero ? Timestamp.Zero : map.Keyspace.CreatedAt;
-        clock.TryReceive(Timestamp.Later(restored, map.Keyspace.FailedOverAt));
+        clock.TryReceive(Timestamp.Later(restored, Timestamp.Later(map.Keyspace.FailedOverAt, map.GivenUpAt)));
         begin = query.From ?? new(clock.Now(), Delivered: 0, incarnation);
         if (begin.Timestamp < restored)
             return Failure.NotApplied(
@@ -131,12 +131,21 @@ internal sealed class ChangeFeed(
 
     /// <summary>
     /// Returns why a feed cannot go on from a position: it is of an earlier keyspace, or the reader may have seen lost
-    /// writes. Null if it can.
+    /// writes or keys that were given up. Null if it can.
     /// </summary>
     public static Failure? CheckPosition(KeyspaceMap map, FeedPosition position)
     {
         if (position.Incarnation == map.HistoryId)
             return null;
+
+        // A feed goes on until its node learns of the loss, so the timestamp of its cursor may be after the loss.
+        // Only its incarnation tells that the reader has not been told.
+        if ((position.Incarnation == 0 ? position.Timestamp.Value : (ulong)position.Incarnation) < map.GivenUpAt.Value)
+            return Failure.NotApplied(
+                ErrorCode.CursorCompacted,
+                $"damaged keys of keyspace '{map.Keyspace.Name}' were given up at {map.GivenUpAt}, "
+                    + "so read the keyspace again"
+            );
         var later = map
             .Failovers.Where(failover =>
                 position.Incarnation == 0

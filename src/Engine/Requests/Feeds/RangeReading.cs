@@ -50,6 +50,7 @@ internal sealed class RangeReading(
                     snapshot.FindRange(range.Id) is { } known
                     && HasSameBounds(known)
                     && map.Keyspace.FailedOverAt == owner.Map.Keyspace.FailedOverAt
+                    && map.GivenUpAt == owner.Map.GivenUpAt
                 )
                     return context
                         .Router.Leader(range.Id)

@@ -81,6 +81,8 @@ internal sealed class ScanPlan
         if (Values is not null)
             return await RunAsync(await PresentSnapshot.SettleAsync(_context, cancellationToken), reader: null);
 
+        if (await FrozenClock.CatchUpAsync(_context, cancellationToken) is { } behind)
+            return ScanResult.Failed(behind);
         var began = _context.Clock.Now();
         var reader = new TransactionReader(
             TransactionId.None,

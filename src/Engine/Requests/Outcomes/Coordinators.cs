@@ -33,11 +33,13 @@ internal sealed class Coordinators(
         CancellationToken cancellationToken
     )
     {
+        var budget = new TimeBudget(time, timeout);
+        if (await FrozenClock.CatchUpAsync(context, cancellationToken) is { } behind)
+            return TransactionBegun.Failed(behind);
         if (TransactionCoordinator.CheckBegin(options, context.Clock.Now()) is { } invalid)
             return TransactionBegun.Failed(invalid);
         if (!context.Clock.TryReceive(options.Seen))
             return TransactionBegun.Failed(SeenInFuture(options.Seen));
-        var budget = new TimeBudget(time, timeout);
         options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
         var claim = options is { ReadOnly: false, Claim: [_, ..] keys }
             ? await Claim.TakeAsync(context, keys.Select(key => (key, false)), budget, cancellationToken)

@@ -125,7 +125,10 @@ internal sealed class AntiEntropy(
                     isIdle: host.FindOpen(partition.Range.Id) is null,
                     Time
                 );
-            if (!schedule.TryBegin(host.FindOpen(partition.Range.Id), options, Time))
+            var isAwaited =
+                partition.MustCompareStayer
+                && host.FindSlot(partition.Range.Id)?.ComparedUnder != partition.Configuration.Version;
+            if (!schedule.TryBegin(host.FindOpen(partition.Range.Id), isAwaited, options, Time))
                 continue;
             Interlocked.Increment(ref RunningLike(partition));
             _ = nodes.Scheduler.RunAsync(() => RepairAsync(partition, schedule, stopping));
@@ -196,6 +199,7 @@ internal sealed class AntiEntropy(
             return false;
         schedule.Agreed(before.LastLsn);
         host.FindSlot(id)?.LastAgreement = repair.LastAgreement;
+        host.FindSlot(id)?.ComparedUnder = partition.Configuration.Version;
         if (before.Standing.NeedsRepair && !replica.Standing.NeedsRepair)
             EventualHostLog.Repaired(Logger, id, replica.Id);
         return true;

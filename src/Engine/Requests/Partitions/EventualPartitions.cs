@@ -27,6 +27,12 @@ internal sealed record EventualPartition(
     /// quorum has one of the others.
     /// </summary>
     public required PartitionConfiguration Compared { get; init; }
+
+    /// <summary>
+    /// Whether a move waits for a comparison of this node's replica, although that replica stays
+    /// (<see cref="PartitionCopies.StayersToCompare"/>).
+    /// </summary>
+    public bool MustCompareStayer { get; init; }
 }
 
 /// <summary>Partitions of active eventual keyspaces by this node's view of the catalog.</summary>
@@ -144,7 +150,13 @@ internal sealed class EventualPartitions(INodes nodes, ICatalog catalog)
                         Incoming = PartitionCopies.There(snapshot, incoming),
                     }
                     : configuration;
-            return new(keyspace, range, configuration) { Compared = compared };
+            return new(keyspace, range, configuration)
+            {
+                Compared = compared,
+                MustCompareStayer = PartitionCopies
+                    .StayersToCompare(snapshot, range)
+                    .Any(stayer => stayer.Node == node),
+            };
 
             IEnumerable<string> FallbacksIn(string region)
             {

@@ -54,9 +54,10 @@ internal sealed class RepairSchedule
 
     /// <summary>Whether a comparison is due; then the caller begins it.</summary>
     /// <param name="open">The replica where it is in memory: an idle one has nothing new.</param>
+    /// <param name="isAwaited">Whether a move waits for it. The pause after a failed comparison still holds.</param>
     /// <param name="options">How often.</param>
     /// <param name="time">The time.</param>
-    public bool TryBegin(EventualReplica? open, EventualOptions options, TimeProvider time)
+    public bool TryBegin(EventualReplica? open, bool isAwaited, EventualOptions options, TimeProvider time)
     {
         lock (_gate)
         {
@@ -67,7 +68,7 @@ internal sealed class RepairSchedule
                     !followsMiss
                     && (
                         time.GetTimestamp() < _notBefore
-                        || !(_isRequested || (open is not null && IsDue(open, options, time)))
+                        || !(_isRequested || isAwaited || (open is not null && IsDue(open, options, time)))
                     )
                 )
             )

@@ -84,10 +84,13 @@ internal sealed class BackupProgress(
     /// Like <see cref="ContinueAsync"/>, but with a fresh view. This node's view may lack the job, or a cancellation at
     /// another node.
     /// </summary>
-    public async Task ConfirmAsync()
+    /// <returns>That view.</returns>
+    public async Task<CatalogSnapshot> ConfirmAsync()
     {
-        await RepeatAsync(() => requests.RefreshAsync(stopping));
+        CatalogSnapshot? fresh = null;
+        await RepeatAsync(async () => fresh = await requests.RefreshAsync(stopping));
         await ContinueAsync();
+        return fresh!;
     }
 
     /// <summary>Changes rows of the catalog, unless the job has ended.</summary>

@@ -56,13 +56,19 @@ internal sealed class BackupSteps(
         )
         {
             Lost = [.. LostOf(map)],
+            GivenUpAt = map.GivenUpAt,
             DeletedAt = map.DeletedAt,
         };
 
-    /// <summary>The keyspace's part; null if there is none, or if a forced failover took writes back since.</summary>
+    /// <summary>
+    /// The keyspace's part; null if there is none, or if the keyspace has lost versions since, by a forced failover or
+    /// because damaged keys were given up.
+    /// </summary>
     public static BackupPart? FindContinued(IEnumerable<BackupPart> parts, KeyspaceMap map) =>
         parts.FirstOrDefault(part =>
-            part.Incarnation == map.Ranges[0].Id.Value && part.Lost.SequenceEqual(LostOf(map))
+            part.Incarnation == map.Ranges[0].Id.Value
+            && part.Lost.SequenceEqual(LostOf(map))
+            && part.GivenUpAt == map.GivenUpAt
         );
 
     /// <exception cref="GrainDbException">The request must not leave these keyspaces out.</exception>
@@ -141,7 +147,7 @@ internal sealed class BackupSteps(
             // Pruning stops when it sees this job, but may have taken the chain between the request and then.
             if (previous is not null && !store.Contains(previous.Link.Name))
                 throw new IOException($"backup '{previous.Link.Name}', which this one continues, was deleted");
-            await run.ConfirmAsync();
+            RequireNoneGivenUp(await run.ConfirmAsync());
             upload.Publish();
             return manifest;
         }
@@ -149,6 +155,16 @@ internal sealed class BackupSteps(
         {
             run.Bytes = 0;
             return await UploadAsync(run, store, small.Bytes);
+        }
+    }
+
+    /// <summary>A range may have erased keys before this node's view had the row that says so.</summary>
+    private void RequireNoneGivenUp(CatalogSnapshot fresh)
+    {
+        foreach (var name in Keyspaces)
+        {
+            if (fresh.FindKeyspace(name)?.GivenUpAt > snapshot.FindKeyspace(name)!.GivenUpAt)
+                throw KeyspaceTransfer.GivenUp(name);
         }
     }
 

@@ -31,12 +31,16 @@ internal sealed class KeyspaceTransfer(
         snapshot.FindKeyspace(map.Keyspace.Name) switch
         {
             ({ IsGoing: false } or { AwaitsBackup: true }) and var found when found.HistoryId == map.HistoryId => found,
+            { IsGoing: false } found when found.GivenUpAt > map.GivenUpAt => throw GivenUp(map.Keyspace.Name),
             { IsGoing: false } found when found.Keyspace.CreatedAt == map.Keyspace.CreatedAt => throw BackupFailures.Of(
                 ErrorCode.BackupConflict,
                 $"keyspace '{map.Keyspace.Name}' was failed over by force meanwhile"
             ),
             _ => throw Deleted(map.Keyspace.Name),
         };
+
+    public static GrainDbException GivenUp(string keyspace) =>
+        BackupFailures.Of(ErrorCode.BackupConflict, $"damaged keys of keyspace '{keyspace}' were given up meanwhile");
 
     /// <summary>
     /// Whether enough replicas have restored states: a majority in every region, because a read at level local asks

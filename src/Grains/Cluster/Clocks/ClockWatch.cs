@@ -5,6 +5,7 @@ using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;
@@ -86,10 +87,14 @@ internal sealed class ClockWatch(
     /// <summary>Returns this node's clocks for another node.</summary>
     public ClockReading Read() => ClockAgreement.Read(Time, databaseTime);
 
-    protected override async Task StartedAsync(CancellationToken cancellationToken) =>
+    protected override async Task StartedAsync(CancellationToken cancellationToken)
+    {
+        if (Time == TimeProvider.System && Time != BootClock.OrSystem && !node.ClocksMayFreeze)
+            ClockLog.MissesSuspensions(Logger);
         await _compared
             .Task.WaitAsync(StartTimeout, Time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     protected override TimeSpan Period => databaseTime.IsSettled ? LookInterval : IntervalAtStart;
 
@@ -298,4 +303,12 @@ internal static partial class ClockLog
 
     [LoggerMessage(2403, LogLevel.Warning, "clock.json cannot be written: {Reason}")]
     public static partial void NotSaved(ILogger logger, string reason);
+
+    [LoggerMessage(
+        2490,
+        LogLevel.Warning,
+        "TimeProvider.System was registered after the node, and stands still while the machine is suspended; "
+            + "register it before AddGrainDb, or reads can be stale after a suspension"
+    )]
+    public static partial void MissesSuspensions(ILogger logger);
 }

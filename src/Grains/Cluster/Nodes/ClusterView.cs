@@ -7,11 +7,13 @@ using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ring;
 using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -30,6 +32,7 @@ internal sealed partial class ClusterView(
     VolumeWatch volume,
     MemoryGuard memory,
     ClockWatch clocks,
+    HybridLogicalClock clock,
     LiveNodes live,
     HealthMonitor health,
     RangeSizes sizes,
@@ -318,28 +321,47 @@ internal sealed partial class ClusterView(
         await CommandAsync(range, grain => grain.CheckpointAsync(), cancellationToken);
     }
 
-    public async Task CollectGarbageAsync(CancellationToken cancellationToken)
+    public Task CollectGarbageAsync(CancellationToken cancellationToken) =>
+        CollectGarbageAndListPendingAsync(cancellationToken);
+
+    public async Task<IReadOnlyList<RangeId>> CollectGarbageAndListPendingAsync(CancellationToken cancellationToken)
     {
-        var loaded = (await GetRangesAsync(null, unhealthyOnly: false, cancellationToken)).Where(range =>
-            range.Leader is not null
-        );
+        // A leader counts the retention back from its own clock, which may be behind this one.
+        var asked = clock.Now().Add(-clock.MaxOffset);
+        var ranges = await GetRangesAsync(null, unhealthyOnly: false, cancellationToken);
+        var snapshot = await meta.RefreshAsync(cancellationToken);
+        List<RangeId> pending = [];
         Failure? first = null;
-        foreach (var range in loaded)
+        foreach (var range in ranges)
         {
+            var id = range.Descriptor.Id;
+            if (
+                snapshot.FindKeyspace(range.Descriptor.Keyspace)?.Keyspace
+                is not { Family: KeyspaceFamily.Strong } keyspace
+            )
+                continue;
             try
             {
-                await CommandAsync(range.Descriptor.Id, grain => grain.CollectGarbageAsync(), cancellationToken);
+                if (range.Leader is null || await CollectAsync(id, cancellationToken) < asked.Add(-keyspace.Retention))
+                    pending.Add(id);
             }
             catch (GrainDbException exception) when (!cancellationToken.IsCancellationRequested)
             {
                 // The next range may free the room that this one lacks. One that was deleted meanwhile has no garbage.
-                if (first is null && !await IsDeletedAsync(range.Descriptor.Id, cancellationToken))
+                if (first is null && !await IsDeletedAsync(id, cancellationToken))
                     first = exception.Failure;
             }
         }
 
-        if (first is not null)
-            throw new GrainDbException(first);
+        return first is null ? [.. pending.OrderBy(id => id.Value)] : throw new GrainDbException(first);
+    }
+
+    /// <returns>The threshold up to which the range has removed its old versions.</returns>
+    private async Task<Timestamp> CollectAsync(RangeId range, CancellationToken cancellationToken)
+    {
+        var threshold = Timestamp.Zero;
+        await CommandAsync(range, async grain => threshold = await grain.CollectGarbageAsync(), cancellationToken);
+        return threshold;
     }
 
     /// <summary>Also true while its keyspace is being deleted. False if the catalog cannot be read.</summary>

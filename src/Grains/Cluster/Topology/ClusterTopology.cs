@@ -119,7 +119,8 @@ internal sealed class ClusterTopology(
             keyspace,
             patch,
             sizeOf,
-            sizes.ForecastSeconds
+            sizes.ForecastSeconds,
+            name => live.Find(name) is not null
         );
     }
 

@@ -27,6 +27,8 @@ public sealed class PartitionMovesTests
         MoveRow move,
         string[]? lost = null,
         string[]? copies = null,
+        long? comparedUnder = null,
+        int format = NodeRow.CurrentRecordFormat,
         params ReplicaDescriptor[] complete
     )
     {
@@ -54,7 +56,12 @@ public sealed class PartitionMovesTests
                 .Select(i =>
                     (
                         MetaRows.NodeKey($"node{i}"),
-                        MetaRows.Encode(new NodeRow($"node{i}", Guid.NewGuid(), RegionOf(i), 1, NodeState.Active, null))
+                        MetaRows.Encode(
+                            new NodeRow($"node{i}", Guid.NewGuid(), RegionOf(i), 1, NodeState.Active, null)
+                            {
+                                RecordFormat = format,
+                            }
+                        )
                     )
                 ),
         ];
@@ -68,6 +75,7 @@ public sealed class PartitionMovesTests
                 Range = Partition,
                 Replica = replica.Id,
                 Bytes = 10,
+                ComparedUnder = comparedUnder,
                 Eventual = new EventualReplicaReport(0, IsJoined: true, NeedsRepair: false, 0, 0, 0, 0, null),
             }
         );
@@ -120,6 +128,28 @@ public sealed class PartitionMovesTests
             (null, null),
             Next(To("node4", "node5"), lost: ["node1", "node2", "node3"], copies: ["elsewhere"])
         );
+    }
+
+    [Fact]
+    public void A_region_leaves_when_each_replica_that_stays_was_compared_under_the_joint_configuration()
+    {
+        var (joint, local) = (To("node1", "node2") with { Incoming = [On(1), On(2)] }, (string[])["local"]);
+
+        Assert.Equal((null, null), Next(joint, copies: local, comparedUnder: 6, complete: [On(1), On(2)]));
+        Assert.Equal((null, null), Next(joint, copies: local, comparedUnder: 7, complete: On(1)));
+        var (moved, done) = Next(joint, copies: local, comparedUnder: 7, complete: [On(1), On(2)]);
+        Assert.Equal(["node1", "node2"], moved!.Nodes);
+        Assert.Equal([On(3)], done!.Leaving!);
+    }
+
+    [Fact]
+    public void A_region_leaves_without_the_comparison_of_a_lost_node_or_of_one_of_the_last_release()
+    {
+        var (joint, local) = (To("node1", "node2") with { Incoming = [On(1), On(2)] }, (string[])["local"]);
+
+        Assert.NotNull(Next(joint, lost: ["node2"], local, comparedUnder: 7, complete: On(1)).Range);
+        Assert.Equal((null, null), Next(joint, lost: ["node1", "node2"], local));
+        Assert.NotNull(Next(joint, copies: local, format: NodeRow.FormatOf050).Range);
     }
 
     [Fact]

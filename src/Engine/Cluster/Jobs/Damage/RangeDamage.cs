@@ -23,6 +23,7 @@ internal sealed class RangeDamage(
     ICatalog catalog,
     MetaRequests requests,
     Elections elections,
+    HybridLogicalClock clock,
     TimeProvider time,
     ILogger<DamagedReplicas> logger
 ) : IRangeDamage
@@ -50,7 +51,15 @@ internal sealed class RangeDamage(
             );
         var id = present.Range.Id;
 
-        // First, so that no crash skips it. The sweep cannot read the damaged rows, so it waits until they are gone.
+        // The rows of the catalog come first, so that no crash skips them. A backup that saves the keyspace in full, or
+        // the reader of a feed that scans it again, fails at the damaged keys until they are gone.
+        if (!SystemNames.HasEntries(present.Range.Keyspace) && !DamageFaults.GiveUpUnnoted)
+            await requests.RepeatAsync(
+                () => catalog.UpdateAsync(now => GiveUpRow.Next(now, present.Range.Keyspace, clock), cancellationToken),
+                cancellationToken
+            );
+
+        // The sweep cannot read the damaged rows, so it waits until they are gone.
         if (SystemKeyspaces.HasLeases(present.Range.Keyspace))
             await requests.RepeatAsync(
                 () =>
@@ -61,7 +70,7 @@ internal sealed class RangeDamage(
                 cancellationToken
             );
 
-        // Feeds do not report the loss. A new build cannot read the damaged rows either.
+        // An index would keep the entries of the lost keys. A new build cannot read the damaged rows either.
         if (catalog.Current!.Indexes.Count > 0)
             await requests.RepeatAsync(
                 () =>
@@ -115,13 +124,20 @@ internal sealed class RangeDamage(
             8
         );
 
-    private static IEnumerable<string> Warn(RangeDescriptor range, List<LostGap> taken, int all)
+    private static IEnumerable<string> Warn(
+        CatalogSnapshot snapshot,
+        RangeDescriptor range,
+        List<LostGap> taken,
+        int all
+    )
     {
         if (taken is [])
             yield break;
         yield return "The keys of these intervals that cannot be read are lost, with their older versions. "
-            + "Later writes stay. Change feeds do not report the loss.";
-        yield return "Take a full backup afterwards. One that builds on an older backup has the keys' older values.";
+            + "Later writes stay.";
+        if (!snapshot.AllNodesKnow(NodeRow.FormatOf060))
+            yield return "Nodes of 0.5.0 do not learn of the loss: their change feeds go on, and their incremental "
+                + "backups have the keys' older values. Take the next backup at an upgraded node.";
         foreach (var reason in taken.SelectMany(each => each.Reasons).Distinct(StringComparer.Ordinal))
             yield return $"{char.ToUpperInvariant(reason[0])}{reason[1..]}.";
         foreach (var warning in SystemNames.HasEntries(range.Keyspace) ? [] : LossWarnings.OfGivenUpKeys)
@@ -155,10 +171,13 @@ internal sealed class RangeDamage(
             throw Failed(ErrorCode.Unavailable, $"range {id} is damaged in keys that an unfinished split gives away");
         return Plan(range, lost, voters.First(voter => voter.Damage.IsLeader).Replica);
 
-        static Planned Plan(RangeDescriptor range, LostGap[] lost, ReplicaDescriptor decider)
+        Planned Plan(RangeDescriptor range, LostGap[] lost, ReplicaDescriptor decider)
         {
             var taken = TakeFirst(lost);
-            return new(new(DigestOf(range.Id, taken), range, taken, [.. Warn(range, taken, lost.Length)]), decider);
+            return new(
+                new(DigestOf(range.Id, taken), range, taken, [.. Warn(snapshot, range, taken, lost.Length)]),
+                decider
+            );
         }
     }
 

@@ -13,10 +13,10 @@ namespace GrainDb.Engine.Jobs.Moves;
 
 /// <summary>
 /// Moves eventual partitions, a few at a time: (1) the partition's rows name old and new replicas, and every level is
-/// met in both; (2) the new nodes make their replicas and have them compared with all others; (3) when each of them is
-/// complete, the row names the new ones only; (4) the old ones are compared once more and deleted, by their nodes. Each
-/// step follows from the rows and from what the nodes report, so whoever does the next one does not matter. Why this
-/// loses nothing: docs/protocols/eventual.md.
+/// met in both; (2) the new nodes make their replicas and have them compared with all others, and so do the nodes that
+/// stay if a region loses replicas; (3) when each of them is complete, the row names the new ones only; (4) the old
+/// ones are compared once more and deleted, by their nodes. Each step follows from the rows and from what the nodes
+/// report, so whoever does the next one does not matter. Why this loses nothing: docs/protocols/eventual.md.
 /// </summary>
 internal sealed class PartitionMoves(
     ICatalog catalog,
@@ -38,11 +38,11 @@ internal sealed class PartitionMoves(
     {
         if (FindMoving(catalog.Current!) is not [_, ..] moving)
             return;
-        var newcomers = moving
+        var incoming = moving
             .SelectMany(partition => partition.Move.Incoming ?? [])
             .Select(replica => replica.Node)
             .Distinct(StringComparer.Ordinal);
-        var reports = (await Task.WhenAll(newcomers.Select(name => ReportAsync(name, cancellationToken))))
+        var reports = (await Task.WhenAll(incoming.Select(name => ReportAsync(name, cancellationToken))))
             .SelectMany(replicas => replicas)
             .ToDictionary(replica => replica.Replica);
 
@@ -62,7 +62,7 @@ internal sealed class PartitionMoves(
 
     /// <summary>The next steps. Pure.</summary>
     /// <param name="snapshot">What is.</param>
-    /// <param name="reports">What the new replicas say of themselves, by id.</param>
+    /// <param name="reports">What the replicas of the new sets say of themselves, by id.</param>
     /// <param name="isLive">Whether a node is up.</param>
     /// <param name="newId">Draws the id of a replica.</param>
     public static IEnumerable<MetaChange> Next(
@@ -151,6 +151,7 @@ internal sealed class PartitionMoves(
                 move.Incoming is { } incoming
                 && incoming.Except(range.Replicas).ToList() is var fresh
                 && fresh.TrueForAll(IsComplete)
+                && PartitionCopies.StayersToCompare(snapshot, range).All(stayer => IsCompared(stayer, range))
             )
             {
                 var before = new PartitionConfiguration(range.Generation, range.Replicas, [], [])
@@ -187,6 +188,11 @@ internal sealed class PartitionMoves(
 
         bool IsComplete(ReplicaDescriptor replica) =>
             reports.GetValueOrDefault(replica.Id) is { Eventual: { IsJoined: true, NeedsRepair: false } };
+
+        // Each partner of that comparison has refused the old configuration from its beginning on. So the replica has
+        // every write that was acknowledged under the old one, and later writes need their level in both sets.
+        bool IsCompared(ReplicaDescriptor replica, RangeDescriptor range) =>
+            reports.GetValueOrDefault(replica.Id)?.ComparedUnder == range.Generation;
     }
 
     /// <summary>Reserves room for the moves that would begin.</summary>

@@ -1,0 +1,27 @@
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Engine.Catalog;
+
+/// <summary>
+/// Says that an operator has given up damaged keys of a keyspace. No version records that loss, so neither a change
+/// feed nor an incremental backup can carry it. Cursors and backups name the row that they have seen, and cannot be
+/// continued under a later one. It is no member of the <see cref="KeyspaceRow"/>, which nodes of 0.5.0 write without
+/// the members that they do not know.
+/// </summary>
+/// <param name="Keyspace">The keyspace's name. The row is deleted with it.</param>
+/// <param name="At">When the last such command began.</param>
+internal sealed record GiveUpRow(string Keyspace, Timestamp At)
+{
+    /// <summary>Returns the next row of a keyspace; none if the keyspace is gone.</summary>
+    public static MetaChange[] Next(CatalogSnapshot snapshot, string keyspace, HybridLogicalClock clock)
+    {
+        if (snapshot.FindKeyspace(keyspace) is not { } map)
+            return [];
+
+        // The id of the keyspace's history must grow, also if this node's clock is behind.
+        var known = Timestamp.Later(snapshot.Version, new((ulong)map.HistoryId));
+        var at = Timestamp.Later(clock.Now(), known.Next);
+        return [MetaChange.Put(MetaRows.GiveUpKey(keyspace), new GiveUpRow(keyspace, at))];
+    }
+}
