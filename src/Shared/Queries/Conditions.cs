@@ -23,7 +23,7 @@ internal static class Conditions
     }
 
     /// <summary>
-    /// An <c>or</c> in which the <c>eq</c> and <c>in</c> of each field become one <c>in</c>, which can have far more.
+    /// An <c>or</c> in which the <c>eq</c> of each field become an <c>in</c>, which can have far more.
     /// </summary>
     public static JsonObject AnyOf(JsonObject[] conditions)
     {
@@ -32,8 +32,6 @@ internal static class Conditions
         {
             if (each.TryGetPropertyValue("eq", out var value) && each.Remove("eq"))
                 equal.Add((each.ToJsonString(), value));
-            else if (each["in"] is JsonArray values && each.Remove("in"))
-                equal.AddRange(values.Select(one => (each.ToJsonString(), one?.DeepClone())));
             else
                 others.Add(each);
         }

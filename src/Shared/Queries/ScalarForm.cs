@@ -116,19 +116,10 @@ internal sealed class ScalarForm
             ? TicksOf(stored).CompareTo(TicksOf(constant))
             : 0;
 
-    /// <summary>
-    /// The stored values that a read makes into a constant. An enum can be a name or a number, and other programs write
-    /// a GUID in capitals.
-    /// </summary>
+    /// <summary>All stored values that a read makes into a constant. An enum can be a name or a number.</summary>
     public IEnumerable<JsonNode?> FormsOf(object? constant, Expression source)
     {
         var written = Write(constant, source);
-        if (
-            constant is Guid
-            && written?.GetValueKind() == JsonValueKind.String
-            && Guid.TryParse((string?)written, out _)
-        )
-            return CasesOf((string)written!);
         if (!_type.IsEnum || constant is null or double or float or decimal)
             return RoundingOf(constant) == 0 ? [written] : [];
         var value = (Enum)Enum.ToObject(_type, constant);
@@ -166,11 +157,6 @@ internal sealed class ScalarForm
             )
             .SelectMany(each => FormsOf(each, source).Skip(1));
     }
-
-    private static IEnumerable<JsonNode?> CasesOf(string text) =>
-        new[] { text.ToLowerInvariant(), text, text.ToUpperInvariant() }
-            .Distinct(StringComparer.Ordinal)
-            .Select(each => JsonValue.Create(each));
 
     /// <summary>A converter can write the numbers of an enum as text only where they have names.</summary>
     private static object? SampleOf(Type type) =>

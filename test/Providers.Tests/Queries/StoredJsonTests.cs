@@ -63,14 +63,30 @@ public sealed class StoredJsonTests(Hosts hosts)
     }
 
     [Fact]
-    public async Task A_guid_in_capitals_is_ordered_as_its_text_and_one_in_mixed_case_is_missed()
+    public async Task A_guid_in_capitals_is_another_text_until_it_is_saved_again()
     {
-        await using var shelf = new Shelf<TranslationTests.Ticket>(hosts, Form.Reflected);
-        foreach (var start in (string[])["aa", "BB", "cC"])
-            await shelf.PutJsonAsync($$"""{"id":"{{start}}000000-0000-0000-0000-000000000000"}""");
-        var mixed = shelf.Values[2].Id;
+        const string Capitals = "BB000000-0000-0000-0000-000000000000";
+        var id = new Guid(Capitals);
+        await using var shelf = new Shelf<Ticket>(hosts, Form.Reflected);
+        await shelf.PutJsonAsync(
+            $$$"""{"id":"{{{Capitals}}}","links":["{{{Capitals}}}"],"seats":{"{{{Capitals}}}":1}}"""
+        );
+        await shelf.PutAsync(
+            shelf.Values[0] with
+            {
+                IsSaved = true,
+            },
+            new Ticket(new Guid("aa000000-0000-0000-0000-000000000000"), [], [])
+        );
 
-        await shelf.CheckOrderAsync(each => each.Id, [1, 0, 2]);
-        await shelf.CheckAsync(each => each.Id == mixed, _ => false);
+        Assert.Equal(id, shelf.Values[0].Id);
+        await shelf.CheckAsync(each => each.Id == id, each => each.IsSaved);
+        await shelf.CheckAsync(each => each.Id != id, each => !each.IsSaved);
+        await shelf.CheckAsync(each => each.Links.Contains(id), each => each.IsSaved);
+        await shelf.CheckAsync(each => each.Seats.ContainsKey(id), each => each.IsSaved);
+        await shelf.CheckAsync(each => each.Seats[id] > 0, each => each.IsSaved);
+        await shelf.CheckOrderAsync(each => each.Id, [0, 2, 1]);
     }
+
+    public sealed record Ticket(Guid Id, Guid[] Links, Dictionary<Guid, int> Seats, bool IsSaved = false);
 }

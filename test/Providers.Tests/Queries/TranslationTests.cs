@@ -198,29 +198,6 @@ public sealed class TranslationTests(Hosts hosts)
         await shelf.CheckAsync(p => p.Stock.ContainsKey("Ada") && !p.Stock.ContainsKey("ada"));
     }
 
-    [Theory, MemberData(nameof(FormsOfAnyClass))]
-    public async Task A_guid_is_found_in_small_letters_and_in_capitals(Form form)
-    {
-        var (one, other) = (new Guid("0a1b2c3d-0000-4000-8000-00000000000e"), Guid.AllBitsSet);
-        await using var shelf = new Shelf<Ticket>(hosts, form);
-        foreach (var id in (string[])[$"{one}", $"{one}".ToUpperInvariant(), $"{other}".ToUpperInvariant()])
-            await shelf.PutJsonAsync($$$"""{"Id":"{{{id}}}","Links":["{{{id}}}"],"Seats":{"{{{id}}}":1}}""");
-
-        // A query can have only 64 conditions.
-        Guid[] many = [one, .. Enumerable.Range(1, 100).Select(number => new Guid($"a{number:x31}"))];
-
-        await shelf.CheckAsync(each => each.Id == one);
-        await shelf.CheckAsync(each => each.Id != one);
-        await shelf.CheckAsync(each => many.Contains(each.Id));
-        await shelf.CheckAsync(each => many.Any(id => each.Id == id));
-        await shelf.CheckAsync(each => each.Links.Contains(one));
-        await shelf.CheckAsync(each => each.Links.All(link => link == one));
-        await shelf.CheckAsync(each => each.Seats.ContainsKey(one));
-        await shelf.CheckGroupsAsync(each => each.Id, each => each.Links.Length);
-        await shelf.IndexAsync(each => each.Id);
-        Assert.True(await shelf.CheckAsync(each => each.Id == one));
-    }
-
     [Fact]
     public async Task Times_compare_as_their_converters_give_them_back()
     {
@@ -292,8 +269,6 @@ public sealed class TranslationTests(Hosts hosts)
     }
 
     public sealed class Cash : Payment;
-
-    public sealed record Ticket(Guid Id, Guid[] Links, Dictionary<Guid, int> Seats);
 
     public sealed record Holder<TItems>(TItems Items);
 
