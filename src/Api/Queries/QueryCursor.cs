@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 
@@ -31,6 +32,14 @@ internal static class QueryCursor
     private const int HeaderLength = 41;
     private const int MaxResumeKey = 2 * KeyLimits.MaxKeyBytes;
 
+    /// <summary>Only a node of 0.5.0 sets <see cref="Narrow"/>. Further pages could miss values too.</summary>
+    private static Failure BegunOnNarrowIndex =>
+        Failure.NotApplied(
+            ErrorCode.SnapshotTooOld,
+            "a node of 0.5.0 began this query on an index of 0.4.0 that still lacked entries, so its pages can miss "
+                + "values; start again without a cursor"
+        );
+
     /// <summary>Null after the last page.</summary>
     public static string? Format(QueryPosition? position, QueryRequest query)
     {
@@ -55,6 +64,8 @@ internal static class QueryCursor
         var isOf040 = (body[0] & After040) == 0;
         if (!body[1..9].SequenceEqual(Hash(query, isOf040)))
             throw BadInput.Request("$.cursor belongs to another query. Repeat all of the first page's but limit.");
+        if ((body[0] & Narrow) != 0)
+            throw new GrainDbException(BegunOnNarrowIndex);
         return new(
             new(BinaryPrimitives.ReadUInt64BigEndian(body[9..])),
             body[HeaderLength..].ToArray(),
@@ -64,7 +75,6 @@ internal static class QueryCursor
         {
             IsOf040 = isOf040,
             IsSorted = (body[0] & Sorted) != 0,
-            IsNarrow = (body[0] & Narrow) != 0,
         };
     }
 

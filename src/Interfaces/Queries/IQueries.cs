@@ -61,12 +61,6 @@ internal sealed record QueryPosition(Timestamp ReadTimestamp, byte[] ResumeKey, 
 
     /// <summary>Whether each page sorts the matches, because no index has their order.</summary>
     public bool IsSorted { get; init; }
-
-    /// <summary>
-    /// Whether a node of 0.5.0 began the query on an index that had only the entries of 0.4.0, although it needs more.
-    /// Its pages can miss values, so it is not continued.
-    /// </summary>
-    public bool IsNarrow { get; init; }
 }
 
 /// <summary>A page of a query.</summary>

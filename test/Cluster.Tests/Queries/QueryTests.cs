@@ -2,7 +2,6 @@ using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
 using static GrainDb.Cluster.Tests.Hosting.NodeRequests;
@@ -96,27 +95,6 @@ public sealed class QueryTests : IAsyncLifetime
         Assert.Equal(2, first.GetProperty("passedOver").GetInt32());
         Assert.Equal("2", await _shop.TotalsAsync($"{cursor},'where':{{'path':'$.total','gt':1}}"));
         await _shop.QueryAsync($"{Shop.Ordered}{cursor},'where':{{'path':'$.total','lt':1}}", 400);
-    }
-
-    [LongFact]
-    public async Task A_query_that_an_old_node_began_on_a_narrow_index_is_not_continued()
-    {
-        await _shop.CreateIndexAsync();
-        var queries = _cluster.Service<IQueries>(0);
-        var request = new QueryRequest("shop")
-        {
-            Prefix = "o/"u8.ToArray(),
-            OrderBy = """{"path":"$.total","read":{}}"""u8.ToArray(),
-            Limit = 1,
-        };
-        var next = (await queries.QueryAsync(request, Hanging.Limit, Token)).Next!;
-
-        Assert.Equal("totals", (await ContinueAsync(next)).Index);
-        var refusal = await Assert.ThrowsAsync<GrainDbException>(() => ContinueAsync(next with { IsNarrow = true }));
-        Assert.Equal(ErrorCode.SnapshotTooOld, refusal.Failure.Code);
-
-        Task<QueryResult> ContinueAsync(QueryPosition from) =>
-            queries.QueryAsync(request with { From = from }, Hanging.Limit, Token);
     }
 
     [LongFact]

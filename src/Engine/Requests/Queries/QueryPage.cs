@@ -51,8 +51,7 @@ internal sealed class QueryPage(
         if (from.Index == Guid.Empty)
             return (await ByScanAsync(isBounded: false))!;
         if (
-            from.IsNarrow
-            || IndexPlan.AllFor(query, map.Indexes.Where(index => index.Id == from.Index)) is not [var plan]
+            IndexPlan.AllFor(query, map.Indexes.Where(index => index.Id == from.Index)) is not [var plan]
             || from.IsSorted != Sorts(plan)
         )
             throw new GrainDbException(QueryStore.IndexGone);
