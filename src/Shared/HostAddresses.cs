@@ -53,7 +53,7 @@ internal sealed class HostAddresses(Func<string, Task<IPAddress[]>> lookUp, Time
             if (name.Lookup is not { IsCompleted: false })
                 _ = ObserveAsync(name.Lookup = LookUpAsync(host, name));
             (lookup, isOverdue) = (name.Lookup, name.Overdue == name.Lookup);
-            last = time.GetElapsedTime(name.AnsweredAt) <= MaxAge ? name.Addresses : null;
+            last = RecentAddressesOf(name);
         }
 
         var wait = last is null ? Timeout.InfiniteTimeSpan : Patience;
@@ -76,17 +76,32 @@ internal sealed class HostAddresses(Func<string, Task<IPAddress[]>> lookUp, Time
 
     private async Task<IPAddress[]> LookUpAsync(string host, Name name)
     {
-        IPAddress[]? addresses = null;
         try
         {
-            return addresses = await lookUp(host).ConfigureAwait(false);
-        }
-        finally
-        {
-            // After a failure the name may be gone, and its last addresses may have another owner.
+            var addresses = await lookUp(host).ConfigureAwait(false);
             lock (_gate)
                 (name.Addresses, name.AnsweredAt) = (addresses, time.GetTimestamp());
+            return addresses;
         }
+        catch (SocketException failure) when (failure.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
+        {
+            // The name is gone, so its last addresses may have another owner.
+            lock (_gate)
+                name.Addresses = null;
+            throw;
+        }
+        catch (SocketException failure)
+            when (failure.SocketErrorCode is SocketError.TryAgain && RecentAddressesOf(name) is { } last)
+        {
+            // The name servers have failed, which says nothing about the name.
+            return last;
+        }
+    }
+
+    private IPAddress[]? RecentAddressesOf(Name name)
+    {
+        lock (_gate)
+            return time.GetElapsedTime(name.AnsweredAt) <= MaxAge ? name.Addresses : null;
     }
 
     /// <summary>What is known about one host name. Requires the gate.</summary>
@@ -101,7 +116,7 @@ internal sealed class HostAddresses(Func<string, Task<IPAddress[]>> lookUp, Time
         /// </summary>
         public Task? Overdue { get; set; }
 
-        /// <summary>The result of the last lookup that has ended; null if it failed.</summary>
+        /// <summary>The result of the last lookup that succeeded; null if the name has gone since.</summary>
         public IPAddress[]? Addresses { get; set; }
 
         public long AnsweredAt { get; set; }

@@ -90,17 +90,28 @@ public sealed class HostAddressesTests
         await Assert.ThrowsAsync<SocketException>(() => _addresses.FindAsync(Host, new(canceled: true)));
     }
 
-    [Fact]
-    public async Task The_addresses_of_a_name_that_is_gone_are_forgotten()
+    [Theory, InlineData(SocketError.HostNotFound), InlineData(SocketError.NoData)]
+    public async Task The_addresses_of_a_name_that_is_gone_are_forgotten(SocketError error)
     {
         await AnswerAsync(First);
-        var finding = _addresses.FindAsync(Host, Ending);
 
-        _lookups[^1].SetException(new SocketException((int)SocketError.HostNotFound));
+        var failure = await Assert.ThrowsAsync<SocketException>(() => FailAsync(error));
 
-        var failure = await Assert.ThrowsAsync<SocketException>(() => finding);
-        Assert.Equal(SocketError.HostNotFound, failure.SocketErrorCode);
+        Assert.Equal(error, failure.SocketErrorCode);
         await Assert.ThrowsAsync<SocketException>(() => _addresses.FindAsync(Host, new(canceled: true)));
+    }
+
+    [Fact]
+    public async Task The_last_addresses_serve_while_the_name_servers_fail_but_get_no_younger()
+    {
+        await AnswerAsync(First);
+        _time.Advance(HostAddresses.MaxAge);
+
+        Assert.Equal(First, await FailAsync(SocketError.TryAgain));
+        Assert.Equal(First, await FailAsync(SocketError.TryAgain));
+
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await Assert.ThrowsAsync<SocketException>(() => FailAsync(SocketError.TryAgain));
     }
 
     private Task<IPAddress[]> LookUpAsync(string host)
@@ -114,6 +125,13 @@ public sealed class HostAddressesTests
     {
         var finding = _addresses.FindAsync(Host, Ending);
         _lookups[^1].SetResult(addresses);
+        return finding;
+    }
+
+    private Task<IPAddress[]> FailAsync(SocketError error)
+    {
+        var finding = _addresses.FindAsync(Host, Ending);
+        _lookups[^1].SetException(new SocketException((int)error));
         return finding;
     }
 
