@@ -1,3 +1,6 @@
+using GrainDb.Client.Http;
+using Microsoft.AspNetCore.Http.Features;
+
 namespace GrainDb.Client.Tests;
 
 /// <summary>Requests that a node does not read to their end, so that its refusal could not reach the client.</summary>
@@ -9,7 +12,7 @@ public sealed class RequestSizeTests(ClusterFixture fixture)
 
     private Keyspace<Blob> Keys => fixture.Client.Keyspace("default");
 
-    /// <summary>The node refuses the first size, and the client the second.</summary>
+    /// <summary>The first size is sent at once, and the second waits for the node's consent.</summary>
     [Theory, InlineData(MaxBodyBytes), InlineData(MaxBodyBytes + 2)]
     public async Task A_huge_value_is_refused_with_its_key(int bytes)
     {
@@ -33,6 +36,26 @@ public sealed class RequestSizeTests(ClusterFixture fixture)
     [Fact]
     public Task A_huge_key_is_refused() =>
         RefusedAsync("invalid_request", () => Keys.PutAsync(new string('k', 10 << 20), Of(1), null, Ending));
+
+    [Fact]
+    public async Task A_host_with_a_higher_limit_gets_the_whole_body()
+    {
+        var (expectation, received) = ("", 0L);
+        await using var server = await StubServer.StartAsync(async context =>
+        {
+            context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
+            using var body = new MemoryStream();
+            await context.Request.Body.CopyToAsync(body, context.RequestAborted);
+            (expectation, received) = (context.Request.Headers.Expect.ToString(), body.Length);
+            context.Response.StatusCode = 204;
+        });
+        using var handler = new SocketsHttpHandler { UseProxy = false };
+        using var transport = new Transport(new() { Endpoints = [server.Urls.Single()] }, handler, TimeProvider.System);
+        var call = Call.Write(HttpMethod.Post, "/", body: new byte[MaxBodyBytes + 2]);
+
+        Assert.Null((await transport.TryAsync(call, Hanging.Limit, Ending)).Failure);
+        Assert.Equal(("100-continue", MaxBodyBytes + 2L), (expectation, received));
+    }
 
     private static Blob Of(int bytes) => new(new byte[bytes], "application/octet-stream");
 

@@ -22,7 +22,7 @@ internal static class RequestLimits
         limits.MaxRequestHeadersTotalSize = MaxHeaderBytes;
         limits.MaxRequestHeaderCount = MaxHeaders;
         // Handlers have their own, lower limits. Beyond this one Kestrel closes the connection
-        // without reading the body, so the client's RequestSizes must know it.
+        // without reading the body, so the client's RequestSizes must know its default.
         limits.MaxRequestBodySize = Math.Max(options.MaxValueBytes, options.MaxRequestBytes) + 1L;
     }
 }

@@ -218,6 +218,8 @@ internal sealed class Call
         // SocketsHttpHandler silently sends a request without content again if the connection ends before the answer.
         // It then reports only what became of the last one, such as that it could not connect.
         request.Content = new ReadOnlyMemoryContent(Body.GetValueOrDefault());
+        if (RequestSizes.NeedsConsent(Body.GetValueOrDefault().Length))
+            request.Headers.ExpectContinue = true;
         if (Body is not null && MediaType is not null)
             request.Content.Headers.TryAddWithoutValidation("Content-Type", Checked("Content-Type", MediaType));
         return request;

@@ -13,6 +13,12 @@ internal static class Connections
     /// </summary>
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
 
+    /// <summary>
+    /// After this time a body is sent without the node's consent (<see cref="RequestSizes.NeedsConsent"/>). The default
+    /// of one second is too short for a busy node.
+    /// </summary>
+    private static readonly TimeSpan ConsentTimeout = TimeSpan.FromSeconds(5);
+
     public static SocketsHttpHandler ToAnyServer() =>
         new() { ConnectCallback = new HostAddresses().OpenAsync, Proxy = new EnvironmentProxy() };
 
@@ -21,6 +27,7 @@ internal static class Connections
         var handler = ToAnyServer();
         handler.ConnectTimeout = ConnectTimeout;
         handler.PooledConnectionLifetime = ConnectionLifetime;
+        handler.Expect100ContinueTimeout = ConsentTimeout;
         handler.AllowAutoRedirect = false;
         handler.UseCookies = false;
         return handler;

@@ -1,32 +1,28 @@
 namespace GrainDb.Client.Http;
 
 /// <summary>
-/// Refuses the requests that no node reads to their end. A node answers those and closes the connection, but
+/// Knows the requests that a node may not read to their end. It answers those and closes the connection, but
 /// <see cref="HttpClient"/> reads no answer while it still sends. It would report a broken connection, so the outcome
 /// would be unknown, and the request would be repeated in vain.
 /// </summary>
 internal static class RequestSizes
 {
-    private const int MaxBodyBytes = 32 << 20;
+    private const int DefaultMaxBodyBytes = 32 << 20;
     private const int MaxRequestLineBytes = 64 << 10;
 
-    /// <summary>Returns the refusal with the code that a node gives; null if the request can be sent.</summary>
-    public static Failure? Check(Call call)
-    {
-        if (call.Path.Length > MaxRequestLineBytes)
-            return Refusal("invalid_request", "The path", call.Path.Length, MaxRequestLineBytes);
-        if (call.Body is not { Length: > MaxBodyBytes and var length })
-            return null;
-        return IsValue(call)
-            ? Refusal("value_too_large", "The value", length, MaxBodyBytes)
-            : Refusal("request_too_large", "The body", length, MaxBodyBytes);
-    }
+    /// <summary>Returns the refusal of a path that no node reads; null if the request can be sent.</summary>
+    public static Failure? Check(Call call) =>
+        call.Path.Length > MaxRequestLineBytes
+            ? new(
+                "invalid_request",
+                Outcome.NotApplied,
+                $"The path has {call.Path.Length} bytes; no node reads more than {MaxRequestLineBytes}."
+            )
+            : null;
 
-    /// <summary>Whether the body is the value of a key. All other bodies are JSON documents of the API.</summary>
-    private static bool IsValue(Call call) =>
-        call.Path.StartsWith("/v1/kv/", StringComparison.Ordinal)
-        || (call.Method == HttpMethod.Put && call.Path.StartsWith("/v1/txn/", StringComparison.Ordinal));
-
-    private static Failure Refusal(string code, string what, int length, int limit) =>
-        new(code, Outcome.NotApplied, $"{what} has {length} bytes; no node reads more than {limit}.");
+    /// <summary>
+    /// Whether a body waits for the node's consent, by <c>Expect: 100-continue</c>. A host can raise its limit, so only
+    /// the node knows it. If it refuses the length, the body is not sent, and the refusal arrives.
+    /// </summary>
+    public static bool NeedsConsent(int bodyBytes) => bodyBytes > DefaultMaxBodyBytes;
 }
