@@ -33,6 +33,7 @@ internal sealed class RestoreVerb : Verb
             "restore",
             """
             Restore a backup into a new cluster, or one of its keyspaces under a free name.
+            Before programs use the restored data, stop those that hold locks or still repeat a request.
             Example: graindb restore monday --keyspace orders --as orders-before --at 2026-03-02T09:30:00Z
             """
         )
@@ -56,11 +57,16 @@ internal sealed class RestoreVerb : Verb
         };
         if (context.Get(_database) is { } database) // a server of an earlier version refuses the member, even as null
             body["database"] = database;
+        // A copy under another name takes the place of nothing that programs use.
+        if (context.Get(_as) is not { } name || name == context.Get(_keyspace))
+        {
+            foreach (var warning in LossWarnings.OfRestore)
+                context.Output.Note($"Warning: {warning}");
+        }
+
         var job = await context.Connection.ChangeAsync(HttpMethod.Post, "/v1/admin/restore", body, cancellationToken);
         if (context.Get(_at) is not null && context.Get(_keyspace) is null)
             context.Output.Note("Eventual keyspaces have no history: they get the content that the backup read.");
-        foreach (var warning in LossWarnings.OfRestore)
-            context.Output.Note($"Warning: {warning}");
         return await Jobs.FollowAsync(context, job, !context.Get(_noWait), cancellationToken);
     }
 }

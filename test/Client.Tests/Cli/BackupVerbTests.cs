@@ -53,7 +53,7 @@ public sealed class BackupVerbTests : IDisposable
 
         var restored = await user.SucceedsAsync("restore", "latest", "-k", "cache", "--as", "copy");
         Assert.Matches("from e", restored.Text);
-        Assert.Matches("(?s)second holder.*can take effect again", restored.Errors);
+        Assert.DoesNotMatch("Warning", restored.Errors);
         Assert.Matches("pink", (await user.SucceedsAsync("get", "d", "-k", "copy")).Text);
 
         Directory.Delete(directory, recursive: true);
@@ -101,7 +101,9 @@ public sealed class BackupVerbTests : IDisposable
         Assert.Matches("part .* cache,default", (await user.SucceedsAsync("backup", "list")).Text);
         await user.FailsAsync(3, "no keyspace 'default'", "restore", "part", "-k", "default", "--as", "none");
 
-        await user.FailsAsync(3, "'default' has keys", "restore", "second");
+        // No job begins, so the warnings come before the request.
+        var refused = await user.FailsAsync(3, "'default' has keys", "restore", "second");
+        Assert.Matches("(?s)second holder.*can take effect again.*has keys", refused.Errors);
         await user.FailsAsync(3, "never overwritten", "backup", "--to", "first");
         await user.FailsAsync(3, "not a path", "backup", "--to", "../outside");
         await user.FailsAsync(3, "not a path", "backup", "--since", "../backups/first");
