@@ -254,7 +254,8 @@ internal sealed class Bank(HttpClient http, int accounts)
         {
             var found = await SendAsync(HttpMethod.Get, transaction);
             // Nobody remembers it, and after so short a time nobody could have forgotten a commit.
-            if (found.Status == 404)
+            // The status alone cannot tell, because a proxy can answer 404 too.
+            if (found.Code is "txn_not_found")
                 return false;
             if (found.Status == 200 && found.Body.GetProperty("status").GetString() is "committed")
                 return true;
@@ -310,6 +311,9 @@ internal sealed class Bank(HttpClient http, int accounts)
 /// <summary>What the server said; status 0 when it said nothing.</summary>
 internal readonly record struct Answer(int Status, JsonElement Body)
 {
+    /// <summary>The code of an error of the database; null for any other answer.</summary>
+    public string? Code => Member("code")?.ToString();
+
     /// <summary>What an error of the database says about its effect; null for any other answer.</summary>
     public string? Outcome => Member("outcome")?.ToString();
 
