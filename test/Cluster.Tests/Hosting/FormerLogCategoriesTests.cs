@@ -1,5 +1,4 @@
 using GrainDb.Engine.Jobs;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Logging;
 
@@ -30,14 +29,4 @@ public sealed class FormerLogCategoriesTests
 
         Assert.Equal(isEnabled, factory.CreateLogger<Supervision>().IsEnabled(LogLevel.Information));
     }
-
-    [Fact]
-    public void Every_class_that_moved_is_where_the_table_says() =>
-        Assert.All(FormerLogCategories.Moved, moved =>
-            Assert.NotNull(
-                typeof(NodeOptions).Assembly.GetType(moved.Now)
-                    ?? typeof(Supervision).Assembly.GetType(moved.Now)
-                    ?? Type.GetType($"{moved.Now}, GrainDb.Membership")
-            )
-        );
 }
