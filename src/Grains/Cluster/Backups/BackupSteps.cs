@@ -88,12 +88,12 @@ internal sealed class BackupSteps(
             );
     }
 
-    public async Task<BackupManifest> RunAsync(BackupProgress run, IBackupStore store, ILogger logger)
+    public async Task<BackupManifest> RunAsync(BackupProgress progress, IBackupStore store, ILogger logger)
     {
         DiscardFailed(store, logger);
         var expected = snapshot.BackupJobs.Select(row => row.Job.Bytes).Append(ExpectedBytes).Max();
-        var manifest = await UploadAsync(run, store, expected);
-        await run.FinishAsync(now =>
+        var manifest = await UploadAsync(progress, store, expected);
+        await progress.FinishAsync(now =>
             now.AwaitingBackup.Where(IsSaved).Select(row => MetaChange.Put(row.Keyspace, KeyspaceState.Deleting))
         );
         return manifest;
@@ -119,16 +119,16 @@ internal sealed class BackupSteps(
         }
     }
 
-    private async Task<BackupManifest> UploadAsync(BackupProgress run, IBackupStore store, long expectedBytes)
+    private async Task<BackupManifest> UploadAsync(BackupProgress progress, IBackupStore store, long expectedBytes)
     {
         try
         {
-            var own = BackupSchedule.LinkOf(run.Job);
+            var own = BackupSchedule.LinkOf(progress.Job);
             using var upload = store.BeginUpload(own, expectedBytes);
             upload.Writer.Needs050 = previous is not null || snapshot.AwaitingBackup.Any() || HasIndexAfter040;
             var parts = new List<BackupPart>();
             foreach (var name in Keyspaces)
-                parts.Add(await SaveOrExplainAsync(run, upload.Writer, name));
+                parts.Add(await SaveOrExplainAsync(progress, upload.Writer, name));
             var catalog = snapshot.Catalog;
             var manifest = new BackupManifest(
                 own.Id,
@@ -147,14 +147,14 @@ internal sealed class BackupSteps(
             // Pruning stops when it sees this job, but may have taken the chain between the request and then.
             if (previous is not null && !store.Contains(previous.Link.Name))
                 throw new IOException($"backup '{previous.Link.Name}', which this one continues, was deleted");
-            RequireNoneGivenUp(await run.ConfirmAsync());
+            RequireNoneGivenUp(await progress.ConfirmAsync());
             upload.Publish();
             return manifest;
         }
         catch (UploadTooSmallException small)
         {
-            run.Bytes = 0;
-            return await UploadAsync(run, store, small.Bytes);
+            progress.Bytes = 0;
+            return await UploadAsync(progress, store, small.Bytes);
         }
     }
 
@@ -168,11 +168,11 @@ internal sealed class BackupSteps(
         }
     }
 
-    private async Task<BackupPart> SaveOrExplainAsync(BackupProgress run, BackupWriter writer, string name)
+    private async Task<BackupPart> SaveOrExplainAsync(BackupProgress progress, BackupWriter writer, string name)
     {
         try
         {
-            return await SaveAsync(run, writer, snapshot.FindKeyspace(name)!);
+            return await SaveAsync(progress, writer, snapshot.FindKeyspace(name)!);
         }
         catch (GrainDbException exception) when (exception.Failure.Code != ErrorCode.BackupConflict)
         {
@@ -184,18 +184,18 @@ internal sealed class BackupSteps(
         }
     }
 
-    private async Task<BackupPart> SaveAsync(BackupProgress run, BackupWriter writer, KeyspaceMap map)
+    private async Task<BackupPart> SaveAsync(BackupProgress progress, BackupWriter writer, KeyspaceMap map)
     {
         // The last copy of a deleted keyspace must not depend on a damaged file.
         var standsAlone = map.AwaitsBackup && BackupHistory.OpenDamage(snapshot.BackupJobs) is not null;
         var earlier = standsAlone ? null : FindContinued(previous?.Manifest.Parts ?? [], map);
-        var digest = await transfer.DigestAsync(run, map);
+        var digest = await transfer.DigestAsync(progress, map);
         if (digest is not null && digest == earlier?.Digest)
             return PartOf(map, isIncremental: true, at, writer.EndPart()) with { Digest = digest };
-        var part = await SaveKeysAsync(run, writer, map, earlier);
+        var part = await SaveKeysAsync(progress, writer, map, earlier);
 
         // The part may have a write from after the digest, which the database can lose again with a disk.
-        return digest is not null && digest == await transfer.DigestAsync(run, map)
+        return digest is not null && digest == await transfer.DigestAsync(progress, map)
             ? part with
             {
                 Digest = digest,
@@ -204,7 +204,7 @@ internal sealed class BackupSteps(
     }
 
     private async Task<BackupPart> SaveKeysAsync(
-        BackupProgress run,
+        BackupProgress progress,
         BackupWriter writer,
         KeyspaceMap map,
         BackupPart? earlier
@@ -213,21 +213,26 @@ internal sealed class BackupSteps(
         var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
         var tellsChanges = hasHistory || SystemKeyspaces.HasSagas(map.Keyspace.Name);
         if (earlier is not null && !tellsChanges)
-            return PartOf(map, !await SaveIfChangedAsync(run, writer, map, earlier), at, writer.EndPart());
-        if (earlier is not null && await TrySaveChangesAsync(run, writer, map))
+            return PartOf(map, !await SaveIfChangedAsync(progress, writer, map, earlier), at, writer.EndPart());
+        if (earlier is not null && await TrySaveChangesAsync(progress, writer, map))
             return PartOf(map, isIncremental: true, hasHistory ? earlier.HistoryFrom : at, writer.EndPart());
-        var from = await SaveAllAsync(run, writer, map, hasHistory ? Timestamp.Zero : at);
+        var from = await SaveAllAsync(progress, writer, map, hasHistory ? Timestamp.Zero : at);
         return PartOf(map, isIncremental: false, from, writer.EndPart());
     }
 
     /// <returns>The earliest moment that the part has.</returns>
-    private async Task<Timestamp> SaveAllAsync(BackupProgress run, BackupWriter writer, KeyspaceMap map, Timestamp from)
+    private async Task<Timestamp> SaveAllAsync(
+        BackupProgress progress,
+        BackupWriter writer,
+        KeyspaceMap map,
+        Timestamp from
+    )
     {
-        await foreach (var page in transfer.ReadAsync(run, map, from, at, changesOnly: false))
+        await foreach (var page in transfer.ReadAsync(progress, map, from, at, changesOnly: false))
         {
             from = Timestamp.Later(from, page.GcThreshold);
             writer.Append(page.Versions.Span);
-            await run.PassAsync(page.Versions.Length);
+            await progress.PassAsync(page.Versions.Length);
         }
 
         return from;
@@ -238,27 +243,27 @@ internal sealed class BackupSteps(
     /// empty. One that was idle last time is compared first, so that nothing travels to the store.
     /// </summary>
     private async Task<bool> SaveIfChangedAsync(
-        BackupProgress run,
+        BackupProgress progress,
         BackupWriter writer,
         KeyspaceMap map,
         BackupPart earlier
     )
     {
-        var (saved, bytes) = (previous!.FullHashOf(earlier), run.Bytes);
+        var (saved, bytes) = (previous!.FullHashOf(earlier), progress.Bytes);
         if (earlier.IsIncremental)
         {
             using var comparing = new BackupWriter(sink: null);
-            await SaveAllAsync(run, comparing, map, at);
-            run.Bytes = bytes;
+            await SaveAllAsync(progress, comparing, map, at);
+            progress.Bytes = bytes;
             if (comparing.PartHash == saved)
                 return false;
         }
 
-        await SaveAllAsync(run, writer, map, at);
-        if (writer.PartHash != saved || run.Bytes == bytes)
+        await SaveAllAsync(progress, writer, map, at);
+        if (writer.PartHash != saved || progress.Bytes == bytes)
             return true;
         writer.RestartPart();
-        run.Bytes = bytes;
+        progress.Bytes = bytes;
         return false;
     }
 
@@ -268,10 +273,10 @@ internal sealed class BackupSteps(
     /// <returns>
     /// False if a range may have collected tombstones that the previous backup lacks. Their keys would come back.
     /// </returns>
-    private async Task<bool> TrySaveChangesAsync(BackupProgress run, BackupWriter writer, KeyspaceMap map)
+    private async Task<bool> TrySaveChangesAsync(BackupProgress progress, BackupWriter writer, KeyspaceMap map)
     {
         var since = previous!.Manifest.Timestamp;
-        await foreach (var page in transfer.ReadAsync(run, map, since, at, changesOnly: true))
+        await foreach (var page in transfer.ReadAsync(progress, map, since, at, changesOnly: true))
         {
             if (page.GcThreshold > since)
             {
@@ -280,7 +285,7 @@ internal sealed class BackupSteps(
             }
 
             writer.Append(page.Versions.Span);
-            await run.PassAsync(page.Versions.Length);
+            await progress.PassAsync(page.Versions.Length);
         }
 
         return true;

@@ -60,14 +60,14 @@ internal sealed class JobRunner(
         await Task.Delay(Timeout.InfiniteTimeSpan, Time, stopping);
     }
 
-    private async Task CarryOutAsync(BackupProgress run, Func<BackupProgress, Task> steps)
+    private async Task CarryOutAsync(BackupProgress progress, Func<BackupProgress, Task> steps)
     {
         try
         {
-            await run.ConfirmAsync(); // the steps take a view without the job for its end
-            await steps(run);
+            await progress.ConfirmAsync(); // the steps take a view without the job for its end
+            await steps(progress);
         }
-        catch (Exception exception) when (!run.Stopping.IsCancellationRequested)
+        catch (Exception exception) when (!progress.Stopping.IsCancellationRequested)
         {
             var cause = exception switch
             {
@@ -76,12 +76,18 @@ internal sealed class JobRunner(
                 _ => BackupFailureCause.Other,
             };
             var isExpected = cause != BackupFailureCause.Other;
-            BackupLog.Failed(Logger, isExpected ? null : exception, run.Job.Kind, run.Job.Backup, exception.Message);
+            BackupLog.Failed(
+                Logger,
+                isExpected ? null : exception,
+                progress.Job.Kind,
+                progress.Job.Backup,
+                exception.Message
+            );
 
             // If these writes fail too, the job ends by its silence.
-            if (exception is InvalidDataException && run.Job.Kind == BackupJobKind.Restore)
-                await run.AmendAsync(row => row with { FoundDamage = true });
-            await run.FailAsync(
+            if (exception is InvalidDataException && progress.Job.Kind == BackupJobKind.Restore)
+                await progress.AmendAsync(row => row with { FoundDamage = true });
+            await progress.FailAsync(
                 cause,
                 isExpected ? exception.AsDetail() : $"an unexpected error; the log of node {node.Name} has it"
             );

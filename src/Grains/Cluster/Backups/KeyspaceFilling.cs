@@ -38,7 +38,7 @@ internal sealed class KeyspaceFilling(
     /// parts that are large enough to fill their ranges keep all.
     /// </summary>
     public async Task<IReadOnlyList<byte[]>> FindStartsAsync(
-        BackupProgress run,
+        BackupProgress progress,
         SavedKeyspace saved,
         KeyspaceDescriptor target,
         RestorePlan plan
@@ -53,7 +53,7 @@ internal sealed class KeyspaceFilling(
             return starts;
 
         using var merge = new PartMerge(saved, MergeBytes);
-        await ForEachAsync(run, merge, merge.ReadBetween(FloorOf(saved, target, plan), plan.At), block =>
+        await ForEachAsync(progress, merge, merge.ReadBetween(FloorOf(saved, target, plan), plan.At), block =>
         {
             foreach (var row in block)
             {
@@ -68,7 +68,7 @@ internal sealed class KeyspaceFilling(
 
     /// <returns>Whether a version names a lease.</returns>
     public async Task<bool> RunAsync(
-        BackupProgress run,
+        BackupProgress progress,
         KeyspaceMap map,
         SavedKeyspace saved,
         RestorePlan plan,
@@ -79,22 +79,22 @@ internal sealed class KeyspaceFilling(
         var (isStrong, hasLeasedKeys) = (map.Keyspace.Family == KeyspaceFamily.Strong, false);
         using var merge = new PartMerge(saved, MergeBytes);
         var blocks = isStrong ? merge.ReadBetween(floor, plan.At) : saved.ReadBlocks();
-        var sizes = await MeasureAsync(run, map, saved, blocks);
-        await ReserveAsync(run, map, sizes, releases: false);
+        var sizes = await MeasureAsync(progress, map, saved, blocks);
+        await ReserveAsync(progress, map, sizes, releases: false);
         await ForEachAsync(
-            run,
+            progress,
             merge,
             SystemKeyspaces.HasSagas(map.Keyspace.Name) ? sagas.Rewind(blocks) : blocks,
             block =>
             {
                 hasLeasedKeys |=
                     isStrong && block.Any(row => StoredValue.ReadLease(row.Version.Value.Span) is not null);
-                return transfer.WriteAsync(run, map, block);
+                return transfer.WriteAsync(progress, map, block);
             }
         );
         if (isStrong)
-            await transfer.SealAsync(run, map, floor);
-        await ReserveAsync(run, map, sizes, releases: true);
+            await transfer.SealAsync(progress, map, floor);
+        await ReserveAsync(progress, map, sizes, releases: true);
         return hasLeasedKeys;
     }
 
@@ -109,7 +109,7 @@ internal sealed class KeyspaceFilling(
 
     /// <summary>A damaged version can be refused before its block is checked. The error must name the file.</summary>
     private static async Task ForEachAsync(
-        BackupProgress run,
+        BackupProgress progress,
         PartMerge merge,
         IEnumerable<IReadOnlyList<MvccRow>> blocks,
         Func<IReadOnlyList<MvccRow>, Task> take
@@ -119,7 +119,7 @@ internal sealed class KeyspaceFilling(
         {
             foreach (var block in blocks)
             {
-                await run.ContinueAsync();
+                await progress.ContinueAsync();
                 await take(block);
             }
         }
@@ -137,13 +137,13 @@ internal sealed class KeyspaceFilling(
         }
     }
 
-    public async Task<RestoredSagas> ReadDefinitionsAsync(BackupProgress run, RestorePlan plan)
+    public async Task<RestoredSagas> ReadDefinitionsAsync(BackupProgress progress, RestorePlan plan)
     {
         var sagas = new RestoredSagas(plan.At, clock.Now());
         foreach (var (saved, _) in plan.Keyspaces.Where(pair => pair.Target.Name == SystemKeyspaces.Sagas))
         {
             using var merge = new PartMerge(saved, MergeBytes);
-            await ForEachAsync(run, merge, merge.ReadBetween(saved.Part.HistoryFrom, plan.At), block =>
+            await ForEachAsync(progress, merge, merge.ReadBetween(saved.Part.HistoryFrom, plan.At), block =>
             {
                 sagas.NoteDefinitions(block);
                 return Task.CompletedTask;
@@ -159,7 +159,7 @@ internal sealed class KeyspaceFilling(
     /// download.
     /// </summary>
     private async Task<long[]> MeasureAsync(
-        BackupProgress run,
+        BackupProgress progress,
         KeyspaceMap map,
         SavedKeyspace saved,
         IEnumerable<IReadOnlyList<MvccRow>> blocks
@@ -175,7 +175,7 @@ internal sealed class KeyspaceFilling(
         var isStrong = map.Keyspace.Family == KeyspaceFamily.Strong;
         foreach (var block in blocks)
         {
-            await run.ContinueAsync();
+            await progress.ContinueAsync();
             foreach (var (key, version) in block)
                 sizes[map.IndexOf((isStrong ? key : map.RoutingKeyOf(key)).Span)] += key.Length + version.Value.Length;
         }
@@ -197,11 +197,11 @@ internal sealed class KeyspaceFilling(
         return true;
     }
 
-    private async Task ReserveAsync(BackupProgress run, KeyspaceMap map, long[] sizes, bool releases)
+    private async Task ReserveAsync(BackupProgress progress, KeyspaceMap map, long[] sizes, bool releases)
     {
         foreach (var (range, bytes) in map.Ranges.Zip(sizes).Where(sized => sized.Second > 0))
         {
-            await run.ContinueAsync();
+            await progress.ContinueAsync();
             var request = new RoomRequest(range.Id, releases ? 0 : bytes, Waiting: range.Id);
             var refusals = await Task.WhenAll(range.Nodes.Select(name => TryReserveAsync(name, request)));
             if (refusals.OfType<Failure>().FirstOrDefault() is { } refused)

@@ -59,37 +59,37 @@ internal sealed class KeyspaceTransfer(
     /// Reads a keyspace as <see cref="RangeExport"/> says. An eventual one has no timestamps: it is read as it is.
     /// </summary>
     public IAsyncEnumerable<ExportPage> ReadAsync(
-        BackupProgress run,
+        BackupProgress progress,
         KeyspaceMap map,
         Timestamp after,
         Timestamp upTo,
         bool changesOnly
     ) =>
         map.Keyspace.Family == KeyspaceFamily.Strong
-            ? ReadRangesAsync(run, map, new([], Timestamp.Max, after, upTo, changesOnly, Generation: 0))
-            : ReadPartitionsAsync(run, map, ofAll: false);
+            ? ReadRangesAsync(progress, map, new([], Timestamp.Max, after, upTo, changesOnly, Generation: 0))
+            : ReadPartitionsAsync(progress, map, ofAll: false);
 
     /// <summary>
     /// Reads all versions, and misses no acknowledged write. One replica alone can acknowledge an eventual write, so
     /// all that are not lost must answer.
     /// </summary>
-    public IAsyncEnumerable<ExportPage> ReadEveryWriteAsync(BackupProgress run, KeyspaceMap map, Timestamp upTo) =>
+    public IAsyncEnumerable<ExportPage> ReadEveryWriteAsync(BackupProgress progress, KeyspaceMap map, Timestamp upTo) =>
         map.Keyspace.Family == KeyspaceFamily.Strong
-            ? ReadAsync(run, map, Timestamp.Zero, upTo, changesOnly: false)
-            : ReadPartitionsAsync(run, map, ofAll: true);
+            ? ReadAsync(progress, map, Timestamp.Zero, upTo, changesOnly: false)
+            : ReadPartitionsAsync(progress, map, ofAll: true);
 
     /// <summary>
     /// The digest of an eventual keyspace, for which no key is read. Null for a strong keyspace, and while replicas
     /// differ or no quorum answers.
     /// </summary>
-    public async Task<string?> DigestAsync(BackupProgress run, KeyspaceMap map)
+    public async Task<string?> DigestAsync(BackupProgress progress, KeyspaceMap map)
     {
         if (map.Keyspace.Family != KeyspaceFamily.Eventual)
             return null;
         var roots = new List<ExchangeAnswer?[]>();
         foreach (var range in map.Ranges)
         {
-            roots.Add(await run.RetryAsync(() => ReadRootsAsync(range)));
+            roots.Add(await progress.RetryAsync(() => ReadRootsAsync(range)));
             if (PartitionDigests.Of([roots[^1]]) is null)
                 return null;
         }
@@ -101,7 +101,7 @@ internal sealed class KeyspaceTransfer(
     /// Makes versions durable on a quorum, in a keyspace that is being restored. Such a keyspace neither splits nor
     /// moves.
     /// </summary>
-    public async Task WriteAsync(BackupProgress run, KeyspaceMap map, IEnumerable<MvccRow> rows)
+    public async Task WriteAsync(BackupProgress progress, KeyspaceMap map, IEnumerable<MvccRow> rows)
     {
         var isStrong = map.Keyspace.Family == KeyspaceFamily.Strong;
         foreach (var ofRange in rows.GroupBy(row => map.IndexOf((isStrong ? row.Key : map.RoutingKeyOf(row.Key)).Span)))
@@ -109,15 +109,15 @@ internal sealed class KeyspaceTransfer(
             var versions = VersionBlock.Encode(ofRange);
             await (
                 isStrong
-                    ? ImportAsync(run, map, ofRange.Key, versions, Timestamp.Zero)
-                    : run.RetryAsync(() =>
+                    ? ImportAsync(progress, map, ofRange.Key, versions, Timestamp.Zero)
+                    : progress.RetryAsync(() =>
                         MergeAsync(
                             Find(catalog.Current!, map).Ranges[ofRange.Key],
                             [.. ofRange.Select(row => new KeyState(row.Key, row.Version.Value))]
                         )
                     )
             );
-            await run.PassAsync(versions.Length);
+            await progress.PassAsync(versions.Length);
         }
     }
 
@@ -125,17 +125,21 @@ internal sealed class KeyspaceTransfer(
     /// Ends the import of a strong keyspace. It refuses reads before <paramref name="historyFrom"/>, whose versions the
     /// backup lacks.
     /// </summary>
-    public async Task SealAsync(BackupProgress run, KeyspaceMap map, Timestamp historyFrom)
+    public async Task SealAsync(BackupProgress progress, KeyspaceMap map, Timestamp historyFrom)
     {
         for (var index = 0; index < map.Ranges.Count; index++)
-            await ImportAsync(run, map, index, [], Timestamp.Later(historyFrom, Timestamp.Zero.Next));
+            await ImportAsync(progress, map, index, [], Timestamp.Later(historyFrom, Timestamp.Zero.Next));
     }
 
-    private async IAsyncEnumerable<ExportPage> ReadRangesAsync(BackupProgress run, KeyspaceMap map, RangeExport request)
+    private async IAsyncEnumerable<ExportPage> ReadRangesAsync(
+        BackupProgress progress,
+        KeyspaceMap map,
+        RangeExport request
+    )
     {
         while (true)
         {
-            var page = await CallAsync(run, map, request.Key, (leader, generation) =>
+            var page = await CallAsync(progress, map, request.Key, (leader, generation) =>
                 leader.ExportAsync(request with { Generation = generation })
             );
             yield return page;
@@ -146,25 +150,25 @@ internal sealed class KeyspaceTransfer(
     }
 
     private Task<Failure?> ImportAsync(
-        BackupProgress run,
+        BackupProgress progress,
         KeyspaceMap map,
         int index,
         byte[] versions,
         Timestamp threshold
     ) =>
-        CallAsync(run, map, map.Ranges[index].Start, (leader, generation) =>
+        CallAsync(progress, map, map.Ranges[index].Start, (leader, generation) =>
             leader.ImportAsync(new(versions, threshold, generation))
         );
 
     /// <summary>Calls the leader of a key. Imports are idempotent, so they are repeated like reads.</summary>
     private Task<T> CallAsync<T>(
-        BackupProgress run,
+        BackupProgress progress,
         KeyspaceMap map,
         byte[] key,
         Func<IKeyRange, long, ValueTask<T>> call
     )
         where T : IFailable<T>? =>
-        run.RetryAsync(async () =>
+        progress.RetryAsync(async () =>
         {
             var result = await router.RunAsync(
                 RequestKind.Read,
@@ -174,13 +178,13 @@ internal sealed class KeyspaceTransfer(
                     return call(router.Leader(range.Id), range.Generation);
                 },
                 CallTimeout,
-                run.Stopping,
+                progress.Stopping,
                 snapshot => [snapshot.FindActive(map.Keyspace.Name)?.Find(key)]
             );
             return result?.Failure is { } failure ? throw new GrainDbException(failure) : result;
         });
 
-    private async IAsyncEnumerable<ExportPage> ReadPartitionsAsync(BackupProgress run, KeyspaceMap map, bool ofAll)
+    private async IAsyncEnumerable<ExportPage> ReadPartitionsAsync(BackupProgress progress, KeyspaceMap map, bool ofAll)
     {
         foreach (var range in map.Ranges)
         {
@@ -189,7 +193,7 @@ internal sealed class KeyspaceTransfer(
             {
                 (var rows, after) = PartitionPages.Merge(
                     map.Keyspace.Conflict,
-                    await run.RetryAsync(() => ReadReplicasAsync(range, after, ofAll))
+                    await progress.RetryAsync(() => ReadReplicasAsync(range, after, ofAll))
                 );
                 yield return new() { Versions = VersionBlock.Encode(rows) };
             } while (!after.IsEmpty);

@@ -68,7 +68,7 @@ internal sealed class NodeBackups(
         steps.CheckLeaveOut();
         var job = NewJob(BackupJobKind.Backup, request.To ?? BackupSchedule.TimeName(at), at, steps.Keyspaces);
         return await runner
-            .BeginAsync(job, nextRangeId: 0, idempotency, run => steps.RunAsync(run, store, logger))
+            .BeginAsync(job, nextRangeId: 0, idempotency, progress => steps.RunAsync(progress, store, logger))
             .WaitAsync(cancellationToken);
     }
 
@@ -88,9 +88,9 @@ internal sealed class NodeBackups(
         BackupSteps StepsAfter(ContinuedBackup? previous, long expectedBytes = 0) =>
             new(transfer, snapshot, at, new(To: null), previous) { IsScheduled = true, ExpectedBytes = expectedBytes };
 
-        async Task RunAsync(BackupProgress run)
+        async Task RunAsync(BackupProgress progress)
         {
-            var listing = await stored.ListAsync(run.Stopping);
+            var listing = await stored.ListAsync(progress.Stopping);
             var damageFoundAt = BackupHistory.LastDamage(snapshot.BackupJobs)?.StartedAt;
             var chain = schedule.ChainToContinue(listing, past, at, damageFoundAt);
             var previous =
@@ -98,10 +98,10 @@ internal sealed class NodeBackups(
                     ? new ContinuedBackup(file.Manifest, chain)
                     : null;
             if (previous is not null && schedule.IsOver(chain[^1], at, damageFoundAt))
-                await run.AmendAsync(row => row with { IsStopgap = true });
+                await progress.AmendAsync(row => row with { IsStopgap = true });
             var own = listing.Entries.Where(entry => entry.Database == snapshot.Catalog.DatabaseId);
             var steps = StepsAfter(previous, own.Select(entry => entry.Bytes).DefaultIfEmpty().Max());
-            var from = RestorePlan.EarliestMoment(await steps.RunAsync(run, stored.Store, logger));
+            var from = RestorePlan.EarliestMoment(await steps.RunAsync(progress, stored.Store, logger));
             if (
                 BackupSchedule.LastScheduled(past) is { } last
                 && BackupSchedule.MomentOf(last) is var saved
@@ -135,7 +135,7 @@ internal sealed class NodeBackups(
         await restore.CheckAsync(plan, snapshot, cancellationToken);
         var job = NewJob(BackupJobKind.Restore, name, plan.At, plan.Keyspaces.Select(pair => pair.Target.Name));
         return await runner
-            .BeginAsync(job, manifest.NextRangeId, idempotency, run => restore.RunAsync(run, plan))
+            .BeginAsync(job, manifest.NextRangeId, idempotency, progress => restore.RunAsync(progress, plan))
             .WaitAsync(cancellationToken);
     }
 

@@ -75,25 +75,25 @@ internal sealed class RestoreSteps(
             );
     }
 
-    public async Task RunAsync(BackupProgress run, RestorePlan plan)
+    public async Task RunAsync(BackupProgress progress, RestorePlan plan)
     {
-        await MakeRoomAsync(run, plan.Replaced);
-        await TakeOverLeadAsync(run, plan.Manifest.Timestamp);
-        var sagas = await filling.ReadDefinitionsAsync(run, plan);
+        await MakeRoomAsync(progress, plan.Replaced);
+        await TakeOverLeadAsync(progress, plan.Manifest.Timestamp);
+        var sagas = await filling.ReadDefinitionsAsync(progress, plan);
         var before = catalog.Current!;
         var (filled, withLeasedKeys) = (new List<KeyspaceMap>(), new List<string>());
         foreach (var (saved, target) in plan.Keyspaces)
         {
-            var map = await CreateAsync(run, target, await filling.FindStartsAsync(run, saved, target, plan));
-            if (await filling.RunAsync(run, map, saved, plan, sagas))
+            var map = await CreateAsync(progress, target, await filling.FindStartsAsync(progress, saved, target, plan));
+            if (await filling.RunAsync(progress, map, saved, plan, sagas))
                 withLeasedKeys.Add(target.Name);
             filled.Add(map);
         }
 
-        await run.FinishAsync(snapshot =>
+        await progress.FinishAsync(snapshot =>
             InState(snapshot, filled, KeyspaceState.Active)
                 .Concat(PlaceAgain(before, snapshot, filled))
-                .Concat(SweepRow.AfterRestore(run.Job.Id, withLeasedKeys))
+                .Concat(SweepRow.AfterRestore(progress.Job.Id, withLeasedKeys))
                 .Concat(plan.IsEverything ? [RestoredFromRow.After(plan.Manifest, plan.At)] : [])
         );
     }
@@ -123,21 +123,21 @@ internal sealed class RestoreSteps(
         KeyspaceState state
     ) => maps.Select(map => MetaChange.Put(KeyspaceTransfer.Find(snapshot, map).Keyspace, state));
 
-    private async Task MakeRoomAsync(BackupProgress run, IReadOnlyList<KeyspaceMap> replaced)
+    private async Task MakeRoomAsync(BackupProgress progress, IReadOnlyList<KeyspaceMap> replaced)
     {
         if (replaced.Count == 0)
             return;
 
         // The first check spares the clients of a database in use the fence. Only the second one is certain.
-        await RequireEmptyAsync(run, replaced);
-        await run.AmendAsync(row => row with { Fence = FenceState.Raised });
-        await run.ConfirmAsync();
-        await run.RetryAsync(RefreshAllViewsAsync);
-        await RequireEmptyAsync(run, replaced);
+        await RequireEmptyAsync(progress, replaced);
+        await progress.AmendAsync(row => row with { Fence = FenceState.Raised });
+        await progress.ConfirmAsync();
+        await progress.RetryAsync(RefreshAllViewsAsync);
+        await RequireEmptyAsync(progress, replaced);
 
         // An attempt without an answer may have hidden them already.
-        await run.RetryAsync(() =>
-            run.ChangeAsync(snapshot =>
+        await progress.RetryAsync(() =>
+            progress.ChangeAsync(snapshot =>
                 InState(
                     snapshot,
                     replaced.Where(map => snapshot.FindActive(map.Keyspace.Name) is not null),
@@ -146,22 +146,22 @@ internal sealed class RestoreSteps(
             )
         );
         foreach (var map in replaced)
-            await run.RetryAsync(() => keyspaceCatalog.FinishDeletingAsync(map, run.Stopping));
-        await run.AmendAsync(row => row with { Fence = FenceState.Lifted });
+            await progress.RetryAsync(() => keyspaceCatalog.FinishDeletingAsync(map, progress.Stopping));
+        await progress.AmendAsync(row => row with { Fence = FenceState.Lifted });
     }
 
     /// <summary>
     /// The saved database's timestamps were ahead of its clocks, and new versions must be above the restored ones. The
     /// other nodes follow this one at their next comparison, and would refuse the versions until then.
     /// </summary>
-    private async Task TakeOverLeadAsync(BackupProgress run, Timestamp saved)
+    private async Task TakeOverLeadAsync(BackupProgress progress, Timestamp saved)
     {
         if (context.Clock.TryReceive(saved))
             return;
-        await run.AmendAsync(row => row with { RenewedAt = saved.ToTime() }); // the leap is no silence of the job
+        await progress.AmendAsync(row => row with { RenewedAt = saved.ToTime() }); // the leap is no silence of the job
         context.Clock.Restore(saved);
         foreach (var name in catalog.Current!.Members.Select(node => node.Name).Except(catalog.Current.Lost))
-            await run.RetryAsync(async () =>
+            await progress.RetryAsync(async () =>
             {
                 var behind = Failure.NotApplied(ErrorCode.Unavailable, $"node {name} lags behind the backup's time");
                 var own = time.GetUtcNow();
@@ -171,12 +171,12 @@ internal sealed class RestoreSteps(
             });
     }
 
-    private async Task RequireEmptyAsync(BackupProgress run, IReadOnlyList<KeyspaceMap> replaced)
+    private async Task RequireEmptyAsync(BackupProgress progress, IReadOnlyList<KeyspaceMap> replaced)
     {
         foreach (var map in replaced)
         {
-            var now = await PresentSnapshot.SettleAsync(context, run.Stopping);
-            await foreach (var page in transfer.ReadEveryWriteAsync(run, map, now))
+            var now = await PresentSnapshot.SettleAsync(context, progress.Stopping);
+            await foreach (var page in transfer.ReadEveryWriteAsync(progress, map, now))
             {
                 if (VersionBlock.Decode(page.Versions).Any(row => IsData(map.Keyspace, row)))
                     throw RestorePlan.InTheWay(map, "has keys or their history");
@@ -215,7 +215,7 @@ internal sealed class RestoreSteps(
         );
 
     private async Task<KeyspaceMap> CreateAsync(
-        BackupProgress run,
+        BackupProgress progress,
         KeyspaceDescriptor target,
         IReadOnlyList<byte[]> starts
     )
@@ -228,12 +228,12 @@ internal sealed class RestoreSteps(
                 .Chunk(((starts.Count - 1) / KeyspaceLimits.MaxPartitions) + 1)
                 .Select(neighbours => neighbours[0]),
         ];
-        await run.RetryAsync(() => keyspaceCatalog.CreateHiddenAsync(target, kept, run.Stopping));
+        await progress.RetryAsync(() => keyspaceCatalog.CreateHiddenAsync(target, kept, progress.Stopping));
 
         // Only a view in which this job runs proves that the keyspace is not that of a later job.
         var snapshot = catalog.Current!;
         return
-            snapshot.RunningJob?.Job.Id == run.Job.Id
+            snapshot.RunningJob?.Job.Id == progress.Job.Id
             && snapshot.FindKeyspace(target.Name) is { State: KeyspaceState.Restoring } map
             ? map
             : throw BackupFailures.Of(
