@@ -51,7 +51,7 @@ internal sealed class NodeQueries(NodeAccess node, IQueries queries, IIndexes in
         ArgumentException.ThrowIfNullOrEmpty(name);
         var definition = QueryBinder.BindIndex(name, body);
         await RunAsync(
-            deadline => indexes.CreateAsync(keyspace, definition, deadline.Token),
+            deadline => indexes.CreateAsync(keyspace, definition, notAfter: default, deadline.Token),
             Outcome.Unknown,
             cancellationToken
         );
@@ -75,7 +75,7 @@ internal sealed class NodeQueries(NodeAccess node, IQueries queries, IIndexes in
         return RunAsync(
             async deadline =>
             {
-                await indexes.DeleteAsync(keyspace, name, deadline.Token);
+                await indexes.DeleteAsync(keyspace, name, notAfter: default, deadline.Token);
                 return true;
             },
             Outcome.Unknown,

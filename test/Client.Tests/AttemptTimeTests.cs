@@ -1,4 +1,7 @@
+using System.Buffers.Binary;
+using System.Buffers.Text;
 using System.Net;
+using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Client.Http;
@@ -11,6 +14,9 @@ public sealed class AttemptTimeTests(ClusterFixture fixture)
     private const string Header = "GrainDb-Not-After";
     private const string Past = "2020-01-01T00:00:00Z";
     private const string Put = """{"put":{"keyspace":"KEYSPACE","key":"timed/never","value":"late"}}""";
+
+    private const string Definition =
+        """{"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release"}]}""";
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
@@ -101,6 +107,8 @@ public sealed class AttemptTimeTests(ClusterFixture fixture)
     [InlineData("POST", "leases", """{"ttl":"10s"}""", true)]
     [InlineData("PUT", "keyspaces/never", "{}", true)]
     [InlineData("PUT", "inventory/never", """{"available":1,"price":"1"}""", true)]
+    [InlineData("POST", "admin/backups", "{}", true)]
+    [InlineData("PUT", "saga-definitions/never/1", Definition, true)]
     public async Task Each_route_refuses_a_late_attempt(string method, string path, string body, bool needsKey)
     {
         var put = Put.Replace("KEYSPACE", body, StringComparison.Ordinal);
@@ -119,6 +127,44 @@ public sealed class AttemptTimeTests(ClusterFixture fixture)
         Assert.Equal((needsKey ? "invalid_request" : "untimely_attempt", "notApplied"), CodeOf(without));
     }
 
+    [Fact]
+    public async Task A_late_put_with_a_lease_is_refused()
+    {
+        var lease = JsonElement.Parse(await fixture.PostAsync("/v1/leases", """{"ttl":"60s"}""")).GetProperty("id");
+
+        await Each_route_refuses_a_late_attempt("PUT", $"kv/default/timed/never?lease={lease}", "late", needsKey: true);
+    }
+
+    [Fact]
+    public async Task A_late_action_on_a_saga_is_refused()
+    {
+        await fixture.CreateAsync("/v1/inventory/timed", """{"available":1,"price":"1"}""");
+        await fixture.PostAsync(
+            "/v1/sagas",
+            """{"definition":"sale","id":"timed","input":{"lines":[{"sku":"timed","quantity":1}]}}"""
+        );
+
+        await Each_route_refuses_a_late_attempt("POST", "sagas/timed/pause", "{}", needsKey: true);
+    }
+
+    [Fact]
+    public Task A_late_resolution_of_a_conflict_is_refused() =>
+        Each_route_refuses_a_late_attempt("POST", ResolutionIn("carts"), """{"delete":true}""", needsKey: true);
+
+    [Fact, OnlyInCi]
+    public async Task A_late_attempt_neither_creates_nor_deletes_an_index()
+    {
+        const string Index = "keyspaces/timed-index/indexes/kept";
+        const string Body = """{"fields":[{"path":"$.name"}]}""";
+        await fixture.CreateAsync("/v1/keyspaces/timed-index", "{}");
+
+        Assert.Equal(("untimely_attempt", "notApplied"), CodeOf(await SendAsync("PUT", Index, Body, (Header, Past))));
+        Assert.Equal("index_not_found", CodeOf(await SendAsync("GET", Index, "")).Code);
+        await fixture.CreateAsync($"/v1/{Index}", Body);
+        Assert.Equal(("untimely_attempt", "notApplied"), CodeOf(await SendAsync("DELETE", Index, "", (Header, Past))));
+        Assert.Equal("kept", (await SendAsync("GET", Index, "")).GetProperty("name").GetString());
+    }
+
     [Theory]
     [InlineData("soon")]
     [InlineData("0000000000000000")]
@@ -127,7 +173,7 @@ public sealed class AttemptTimeTests(ClusterFixture fixture)
         Assert.Equal("invalid_request", CodeOf(await SendAsync("PUT", "kv/default/timed/no", "", (Header, text))).Code);
 
     [Fact]
-    public async Task A_repeated_eventual_write_has_an_unknown_outcome_after_its_keyspace_was_deleted()
+    public async Task A_repeated_write_has_an_unknown_outcome_after_its_keyspace_was_deleted()
     {
         const string Name = "replaced";
         (string, string)[] repeated = [("Idempotency-Key", Name), ("GrainDb-Earlier-Unanswered", "true")];
@@ -136,15 +182,32 @@ public sealed class AttemptTimeTests(ClusterFixture fixture)
         await fixture.Client.DeleteKeyspaceAsync(Name, Ending);
 
         await RepeatAsync();
+        IsUndecidable(await SendAsync("POST", $"delete/{Name}?prefix=k", "", repeated));
         Assert.Equal("keyspace_not_found", CodeOf(await SendAsync("PUT", "kv/unheard/key", "", repeated)).Code);
         await fixture.CreateAsync($"/v1/keyspaces/{Name}", """{"family":"eventual","partitions":1}""");
         await RepeatAsync();
 
         async Task RepeatAsync()
         {
-            Assert.Equal(("outcome_unknown", "unknown"), CodeOf(await SendAsync("PUT", $"kv/{Name}/k", "", repeated)));
-            Assert.Equal(("outcome_unknown", "unknown"), CodeOf(await SendAsync("POST", "batch", batch, repeated)));
+            IsUndecidable(await SendAsync("PUT", $"kv/{Name}/k", "", repeated));
+            IsUndecidable(await SendAsync("POST", "batch", batch, repeated));
+            IsUndecidable(await SendAsync("POST", ResolutionIn(Name), """{"delete":true}""", repeated));
         }
+
+        static void IsUndecidable(JsonElement problem)
+        {
+            Assert.Equal(("outcome_unknown", "unknown"), CodeOf(problem));
+            Assert.True(problem.GetProperty("undecidable").GetBoolean());
+        }
+    }
+
+    /// <summary>The path that resolves a conflict of the key <c>k</c>, whose time and winner are zero.</summary>
+    private static string ResolutionIn(string keyspace)
+    {
+        byte[] id = [1, .. new byte[32], (byte)keyspace.Length, .. Encoding.UTF8.GetBytes($"{keyspace}k")];
+        var checksum = new byte[sizeof(uint)];
+        BinaryPrimitives.WriteUInt32BigEndian(checksum, ~id.Aggregate(uint.MaxValue, BitOperations.Crc32C));
+        return $"conflicts/{Base64Url.EncodeToString([.. id, .. checksum])}/resolve";
     }
 
     private static (string? Code, string? Outcome) CodeOf(JsonElement problem) =>

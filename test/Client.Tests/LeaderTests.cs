@@ -54,6 +54,20 @@ public sealed class LeaderTests(ClusterFixture fixture)
     }
 
     [Fact]
+    public async Task The_first_increment_learns_the_regions_of_the_endpoints()
+    {
+        var options = ClusterFixture.OptionsFor(fixture.Cluster);
+        options.PreferNearest = true;
+        using var handler = new WatchedHandler();
+        using var client = new GrainDbClient(new Transport(options, handler, TimeProvider.System));
+
+        await client.Counters("hits").IncrementAsync("led", cancellationToken: Ending);
+        await client.Transport.Leaders!.Reading;
+
+        Assert.Equal(options.Endpoints.Count, handler.Seen.Count(uri => uri.Segments[^1] == "layout"));
+    }
+
+    [Fact]
     public async Task Answers_correct_leaders_and_ranges_and_only_near_nodes_that_work_are_followed()
     {
         var endpoints = new Endpoints(["http://a", "http://b", "http://c"], _time);
@@ -61,7 +75,7 @@ public sealed class LeaderTests(ClusterFixture fixture)
         var range = 1;
         var leaders = new Leaders(
             endpoints,
-            url => Task.FromResult<Answer?>(LayoutOf(nodes[url["http://".Length] - 'a'], range)),
+            new(endpoints, url => Task.FromResult<Answer?>(LayoutOf(nodes[url["http://".Length] - 'a'], range)), _time),
             _time
         );
 

@@ -95,20 +95,68 @@ public sealed class TransportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("""{"family":"eventual"}""", "two")]
-    [InlineData("""{"family":"eventual","regions":["eu"]}""", "two")]
-    [InlineData("""{"family":"eventual","regions":["eu","us"]}""", "one")]
-    [InlineData("<html>", "one")]
-    public async Task An_increment_without_an_answer_goes_elsewhere_only_if_its_keyspace_has_one_region(
-        string keyspace,
+    [InlineData(null, "us", true, "two")]
+    [InlineData("eu", "eu", false, "two")]
+    [InlineData("eu", "us", false, "one")]
+    [InlineData(null, "us", false, "one")]
+    [InlineData(null, null, null, "one")]
+    [InlineData(null, "us", null, "two")] // nodes of 0.5.0 do not say where the replicas are
+    [InlineData("eu", "us", null, "one")]
+    public async Task An_increment_without_an_answer_goes_elsewhere_only_if_it_reaches_the_same_region(
+        string? first,
+        string? second,
+        bool? oneRegion,
         string host
     )
     {
-        _script.Then(Break).Then(() => new(HttpStatusCode.OK) { Content = new StringContent(keyspace) }).Then(Store);
+        _script.Then(Break).Then(() => Layout(first, oneRegion)).Then(() => Layout(second, oneRegion)).Then(Store);
 
         await _client.Counters("hits").IncrementAsync("n", cancellationToken: Ending);
 
-        Assert.Equal(["one", "two", host], _script.Seen.Select(request => request.Host));
+        Assert.Equal(["one", "one", "two", host], _script.Seen.Select(request => request.Host));
+    }
+
+    [Fact]
+    public async Task An_endpoint_that_hangs_does_not_delay_the_repetition_of_an_increment()
+    {
+        _script.Then(Break).Then(() => null).Then(() => Layout("eu", oneRegion: true)).Then(Store);
+
+        await _client.Counters("hits").IncrementAsync("n", cancellationToken: Ending).WaitAsync(Hanging.Limit, Ending);
+
+        Assert.Equal("two", _script.Seen[^1].Host);
+    }
+
+    [Fact]
+    public void Calls_that_fail_together_share_their_questions_about_regions()
+    {
+        var asked = 0;
+        var layouts = new LayoutReader(new Endpoints(["http://one", "http://two"], _time), AskAsync, _time);
+
+        _ = layouts.ReadFromAll("hits");
+        _ = layouts.ReadFromAll("hits");
+        Assert.Equal(2, asked);
+        _time.Advance(LayoutReader.SharedFor);
+        _ = layouts.ReadFromAll("hits");
+        Assert.Equal(4, asked);
+
+        Task<Answer?> AskAsync(string url)
+        {
+            asked++;
+            return Task.FromResult<Answer?>(null);
+        }
+    }
+
+    [Fact]
+    public async Task An_undecidable_outcome_ends_the_call_and_leaves_the_endpoint_in_use()
+    {
+        const string Body = """{"code":"outcome_unknown","outcome":"unknown","undecidable":true}""";
+        using var problem = new StringContent(Body, Encoding.UTF8, "application/problem+json");
+        _script.Then(() => new(HttpStatusCode.GatewayTimeout) { Content = problem }).Then(Store);
+
+        Assert.Equal(("outcome_unknown", Outcome.Unknown), await FailAsync(PutAsync));
+        await PutAsync();
+
+        Assert.Equal(["one", "one"], _script.Seen.Select(request => request.Host));
     }
 
     [Fact]
@@ -374,6 +422,18 @@ public sealed class TransportTests : IDisposable
     private static HttpResponseMessage Break() => throw new HttpRequestException(HttpRequestError.ResponseEnded);
 
     private static HttpResponseMessage Store() => new(HttpStatusCode.Created) { Headers = { { "ETag", "\"v1\"" } } };
+
+    /// <summary>The answer of a node in a region; without a region, the endpoint is dead.</summary>
+    private static HttpResponseMessage Layout(string? region, bool? oneRegion) =>
+        region is null
+            ? Break()
+            : new(HttpStatusCode.OK)
+            {
+                Content = new StringContent(
+                    $$"""{"node":"n","region":"{{region}}","ranges":[]"""
+                        + (oneRegion is { } one ? $",\"oneRegion\":{(one ? "true" : "false")}}}" : "}")
+                ),
+            };
 
     private static HttpResponseMessage Begin() =>
         new(HttpStatusCode.Created)

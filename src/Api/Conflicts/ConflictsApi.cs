@@ -72,7 +72,7 @@ internal sealed class ConflictsApi(
             return null;
         }
 
-        var keyspace = await RequireEventualAsync(name, timeout, context.RequestAborted);
+        var keyspace = await RequireEventualAsync(name, context);
         var page = await store.ListConflictsAsync(keyspace.Name, after, limit, timeout, context.RequestAborted);
 
         if (after is not null && await IsGoneAsync(name, after.At, timeout, context.RequestAborted))
@@ -93,7 +93,7 @@ internal sealed class ConflictsApi(
         var text = (string)context.Request.RouteValues[IdParameter]!;
         var id = ConflictId.Parse(text);
         Caller.Of(context)?.Require(id.Keyspace, id.Key.Span, write: true);
-        var keyspace = await RequireEventualAsync(id.Keyspace, timeout, context.RequestAborted);
+        var keyspace = await RequireEventualAsync(id.Keyspace, context);
         var level = EventualLevels.Of(headers, query, keyspace, write: true);
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var body = JsonBody.Parse(bytes, ConflictJson.Default.ResolveBody);
@@ -189,13 +189,9 @@ internal sealed class ConflictsApi(
             $"The keyspace '{keyspace}' was deleted after it returned this cursor. Start again without a cursor."
         );
 
-    private async ValueTask<KeyspaceDescriptor> RequireEventualAsync(
-        string name,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    )
+    private async ValueTask<KeyspaceDescriptor> RequireEventualAsync(string name, HttpContext context)
     {
-        var keyspace = await directory.RequireAsync(name, timeout, cancellationToken);
+        var keyspace = await directory.RequireAsync(name, context);
         return keyspace.Family == KeyspaceFamily.Eventual
             ? keyspace
             : throw BadInput.Unsupported(

@@ -38,6 +38,9 @@ public sealed record Problem
     [Description("true: no attempt with this Idempotency-Key takes effect, also no earlier one. Otherwise absent.")]
     public bool? Final { get; init; }
 
+    [Description("With outcome_unknown: true if a repetition cannot find the outcome out. Otherwise absent.")]
+    public bool? Undecidable { get; init; }
+
     [Description("With version_mismatch: the key's version; null when the key does not exist.")]
     public string? CurrentVersion { get; init; }
 

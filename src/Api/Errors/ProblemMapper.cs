@@ -83,6 +83,8 @@ internal static class ProblemMapper
         writer.WriteBoolean("retryable"u8, failure.Retryable);
         if (failure.IsFinal)
             writer.WriteBoolean("final"u8, value: true);
+        if (failure.IsUndecidable)
+            writer.WriteBoolean("undecidable"u8, value: true);
         if (failure.Code == ErrorCode.VersionMismatch)
         {
             if (failure.CurrentVersion.IsZero)

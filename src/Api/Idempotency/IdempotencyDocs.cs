@@ -27,7 +27,7 @@ internal static class IdempotencyDocs
         "An RFC 3339 time or a timestamp, at most two minutes ahead. After it, this attempt only gets the stored "
         + "answer of its Idempotency-Key, and is otherwise refused with untimely_attempt. Send the time at which you "
         + "stop waiting, so that a late attempt cannot undo later writes. It needs an Idempotency-Key, except in "
-        + "batches and in writes of one key without a lease.";
+        + "batches, in changes of indexes, and in writes of one key without a lease.";
 
     private const string BesideIdText =
         "1 to 255 printable ASCII characters, with or without quotes. Choose a new random key for each request. "
@@ -37,11 +37,11 @@ internal static class IdempotencyDocs
 
     public static TBuilder WithIdempotency<TBuilder>(this TBuilder builder)
         where TBuilder : IEndpointConventionBuilder =>
-        builder
-            .WithIdempotency(KeyText)
-            .WithHeader(IdempotencyKey.LifetimeHeader, LifetimeText)
-            .WithHeader(NotAfterHeader.Name, NotAfterText)
-            .WithErrors(ErrorCode.UntimelyAttempt);
+        builder.WithIdempotency(KeyText).WithHeader(IdempotencyKey.LifetimeHeader, LifetimeText).WithNotAfter();
+
+    public static TBuilder WithNotAfter<TBuilder>(this TBuilder builder)
+        where TBuilder : IEndpointConventionBuilder =>
+        builder.WithHeader(NotAfterHeader.Name, NotAfterText).WithErrors(ErrorCode.UntimelyAttempt);
 
     /// <summary>For routes whose writes have conditions or checks.</summary>
     public static TBuilder WithFinalRefusals<TBuilder>(this TBuilder builder)

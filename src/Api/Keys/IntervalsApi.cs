@@ -5,6 +5,7 @@ using GrainDb.Api.Idempotency;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -31,7 +32,12 @@ public sealed record DeletedKeys(long Deleted)
 }
 
 /// <summary>Counts and deletes the keys between a scan's bounds.</summary>
-internal sealed class IntervalsApi(IKeyValueStore store, ITransactionStore transactions, TimeProvider time)
+internal sealed class IntervalsApi(
+    IKeyValueStore store,
+    ITransactionStore transactions,
+    IKeyspaceDirectory directory,
+    TimeProvider time
+)
 {
     public const int MaxCountedKeys = 100_000;
     public const string AllParameter = "all";
@@ -115,6 +121,9 @@ internal sealed class IntervalsApi(IKeyValueStore store, ITransactionStore trans
         )
             query = query with { ResumeKey = resume };
 
+        // The scan of a step would call a repetition not applied whose key was deleted with the keyspace.
+        if (request.IdempotencyKey is { FollowsUnanswered: true })
+            await directory.RequireAsync(request.Keyspace, context);
         var page = await _deletion.StepAsync(
             request.Keyspace,
             query,

@@ -17,7 +17,7 @@ internal static class KeyspaceFinder
         CancellationToken cancellationToken
     ) => await directory.FindAsync(name, timeout, cancellationToken) ?? throw Missing(name);
 
-    /// <summary>The same for a request for one key, which may repeat a write to a keyspace that is gone.</summary>
+    /// <summary>The same for a request that may repeat a write to a keyspace that is gone.</summary>
     public static async ValueTask<KeyspaceDescriptor> RequireAsync(
         this IKeyspaceDirectory directory,
         string name,

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.ComponentModel;
 using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
@@ -19,7 +20,11 @@ namespace GrainDb.Api.Keyspaces;
 /// Whether ranges divide the XXH3 hashes of the keys (8 bytes, big-endian), and not the keys.
 /// </param>
 /// <param name="Ranges">In order. A key belongs to the last one that does not start above it.</param>
-public sealed record LayoutView(string Node, string Region, bool Hashed, IReadOnlyList<RangeStart> Ranges);
+public sealed record LayoutView(string Node, string Region, bool Hashed, IReadOnlyList<RangeStart> Ranges)
+{
+    [Description("Whether all replicas are in one region, also those that are coming or leaving.")]
+    public bool OneRegion { get; init; }
+}
 
 /// <summary>Where a range starts.</summary>
 /// <param name="Id">The range.</param>
@@ -68,7 +73,9 @@ internal sealed class LayoutApi(IKeyspaceDirectory directory)
             if ((isHashed ? [.. range.Start.Take(HashBytes)] : FirstVisibleKey(range, caller)) is { } start)
                 starts.Add(new(range.Id.Value, Base64Url.EncodeToString(start), layout.Leads(range.Id)));
         }
-        return TypedResults.Ok(new LayoutView(layout.Node, layout.Region, isHashed, starts));
+        return TypedResults.Ok(
+            new LayoutView(layout.Node, layout.Region, isHashed, starts) { OneRegion = layout.IsInOneRegion }
+        );
     }
 
     private static byte[]? FirstVisibleKey(RangeDescriptor range, Caller? caller) =>

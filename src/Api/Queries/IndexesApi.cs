@@ -56,6 +56,7 @@ internal sealed class IndexesApi(IIndexes indexes)
                     + "Every API key that sees an index can repeat its definition."
             )
             .WithPath("index", NameText)
+            .WithNotAfter()
             .WithJsonBody(typeof(IndexBody), required: true)
             .WithAnswer(StatusCodes.Status201Created, "It is being built.", typeof(IndexView))
             .WithAnswer(StatusCodes.Status200OK, "It exists with this definition.", typeof(IndexView))
@@ -74,6 +75,7 @@ internal sealed class IndexesApi(IIndexes indexes)
             .WithSummary("Delete an index")
             .WithDescription("Its cursors end. Succeeds also if there is no such index.")
             .WithPath("index", NameText)
+            .WithNotAfter()
             .WithAnswer(StatusCodes.Status204NoContent, "The index is gone.")
             .WithErrors(ErrorCode.OutcomeUnknown);
     }
@@ -161,7 +163,8 @@ internal sealed class IndexesApi(IIndexes indexes)
 
         using var deadline = Begin(name, context);
         var definition = await BindAsync(index, context);
-        if (await indexes.CreateAsync(name, definition, deadline.Token) is not { } created)
+        var notAfter = NotAfterHeader.Read(context.Request.Headers);
+        if (await indexes.CreateAsync(name, definition, notAfter, deadline.Token) is not { } created)
         {
             await WriteAsync(context, await FindAsync(indexes, name, index, Caller.Of(context), deadline));
             return;
@@ -176,7 +179,7 @@ internal sealed class IndexesApi(IIndexes indexes)
     {
         using var deadline = Begin(name, context);
         IdempotencyKey.Refuse(context.Request.Headers, Repeatable);
-        await indexes.DeleteAsync(name, index, deadline.Token);
+        await indexes.DeleteAsync(name, index, NotAfterHeader.Read(context.Request.Headers), deadline.Token);
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 

@@ -179,7 +179,7 @@ internal sealed class Endpoints
         public bool IsUntrusted { get; set; }
 
         /// <summary>
-        /// The node that last answered there, and its region; null until <see cref="Leaders"/> has asked.
+        /// The node that last answered there, and its region; null until <see cref="LayoutReader"/> has asked.
         /// </summary>
         public string? Node { get; set; }
 

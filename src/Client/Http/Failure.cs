@@ -30,6 +30,9 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
     /// <summary>Whether the database has stored the refusal, so that it holds for all attempts.</summary>
     public bool IsFinal { get; init; }
 
+    /// <summary>Whether the outcome is unknown to the database too, so that no repetition can find it out.</summary>
+    public bool IsUndecidable { get; init; }
+
     /// <summary>The database's time, if it has refused the attempt as untimely; otherwise null.</summary>
     public DateTimeOffset? DatabaseTime { get; init; }
 
@@ -69,8 +72,10 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
                 IsTemporary = problem.Retryable || code == UntimelyAttempt, // the next attempt has another time
                 DatabaseTime = problem.Now,
                 IsFinal = problem.Final,
+                IsUndecidable = problem.Undecidable,
                 RetryAfter = retryAfter,
-                IsOfEndpoint = isOfEndpoint && code != "index_not_ready", // every node would say that
+                // Neither answer says anything against the node that gives it.
+                IsOfEndpoint = isOfEndpoint && code != "index_not_ready" && !problem.Undecidable,
             };
         }
 

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace GrainDb.Client.Http;
 
 /// <summary>
@@ -20,43 +18,45 @@ internal sealed class IncrementRoute(Endpoints.Endpoint first, string keyspace)
         || _hasOneRegion == true
         || (first is { Region: { } region, IsBalancer: false } && !endpoint.IsBalancer && endpoint.Region == region);
 
-    /// <summary>Asks for the regions of the keyspace, if the answer could allow more endpoints.</summary>
-    /// <param name="transport">Sends the question.</param>
+    /// <summary>Asks for the regions of the endpoints and the replicas, if that could allow more endpoints.</summary>
+    /// <param name="layouts">Sends the questions.</param>
     /// <param name="endpoints">All endpoints.</param>
     /// <param name="left">The time that the increment has left.</param>
+    /// <param name="time">Measures it.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public async Task WidenAsync(
-        Transport transport,
+        LayoutReader layouts,
         Endpoints endpoints,
         TimeSpan left,
+        TimeProvider time,
         CancellationToken cancellationToken
     )
     {
         if (_hasOneRegion is not null || left <= TimeSpan.Zero || endpoints.All.All(Allows))
             return;
-        var question = Call.Harmless(HttpMethod.Get, $"/v1/keyspaces/{UrlPath.Segment(keyspace)}");
-        var limit = left / 2 < LongestQuestion ? left / 2 : LongestQuestion;
-        var answer = await transport.TryAsync(question, limit, cancellationToken);
-        if (answer.Failure is not { IsTemporary: true })
-            _hasOneRegion = answer.Failure is null && NamesOneRegion(answer.Body.Span);
-    }
-
-    /// <summary>A keyspace that names no regions lies in one.</summary>
-    private static bool NamesOneRegion(ReadOnlySpan<byte> description)
-    {
+        using var late = new CancellationTokenSource(left / 2 < LongestQuestion ? left / 2 : LongestQuestion, time);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
+        var hasOldNode = false;
         try
         {
-            var described = JsonElement.Parse(description);
-            return described.TryGetProperty("family", out _)
-                && (
-                    !described.TryGetProperty("regions", out var regions)
-                    || regions.ValueKind == JsonValueKind.Null
-                    || regions.GetArrayLength() <= 1
-                );
+            await foreach (var read in Task.WhenEach(layouts.ReadFromAll(keyspace)).WithCancellation(ending.Token))
+            {
+                var layout = await read;
+                _hasOneRegion ??= layout?.OneRegion;
+                hasOldNode |= layout is { OneRegion: null };
+                if (endpoints.All.Any(endpoint => endpoint != first && Allows(endpoint)))
+                    return; // an endpoint that hangs must not delay the repetition
+            }
         }
-        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
+        catch (OperationCanceledException)
         {
-            return false; // something other than a node has answered
+            cancellationToken.ThrowIfCancellationRequested();
         }
+
+        // Nodes before 0.6.0 tell only their own regions. Their increments must still survive the death of an endpoint.
+        if (hasOldNode)
+            _hasOneRegion ??=
+                endpoints.All.Select(each => each.Region).OfType<string>().Distinct(StringComparer.Ordinal).Count()
+                == 1;
     }
 }

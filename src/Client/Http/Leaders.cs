@@ -1,8 +1,6 @@
 using System.Buffers.Text;
 using System.Collections.Concurrent;
 using System.IO.Hashing;
-using System.Text.Json;
-using GrainDb.Client.Wire;
 
 namespace GrainDb.Client.Http;
 
@@ -10,7 +8,7 @@ namespace GrainDb.Client.Http;
 /// Knows which endpoint leads a key. The bounds of ranges and the names of nodes come from the endpoints, in the
 /// background; answers correct the leaders. All of it is only a guess, because any node passes a request on.
 /// </summary>
-internal sealed class Leaders(Endpoints endpoints, Func<string, Task<Answer?>> ask, TimeProvider time)
+internal sealed class Leaders(Endpoints endpoints, LayoutReader reader, TimeProvider time)
 {
     /// <summary>A keyspace's layout is read after so many calls that it could not place.</summary>
     public const int MissesBeforeRead = 32;
@@ -29,7 +27,11 @@ internal sealed class Leaders(Endpoints endpoints, Func<string, Task<Answer?>> a
     public Task Reading { get; private set; } = Task.CompletedTask;
 
     /// <summary>Returns the range of a key; null if it is not known yet.</summary>
-    public KnownRange? Find(QualifiedKey key)
+    /// <param name="key">The key.</param>
+    /// <param name="needsRegions">
+    /// Whether the first read must not wait for more calls, because a dead endpoint cannot tell its region.
+    /// </param>
+    public KnownRange? Find(QualifiedKey key, bool needsRegions = false)
     {
         if (!_layouts.TryGetValue(key.Keyspace, out var layout))
         {
@@ -41,7 +43,7 @@ internal sealed class Leaders(Endpoints endpoints, Func<string, Task<Answer?>> a
         // A read also shows whether an endpoint that failed is back.
         if (
             (range is not { IsDoubtful: false } || time.GetElapsedTime(layout.ReadAt) > LongestInterval)
-            && layout.CountMiss(time)
+            && layout.CountMiss(time, needsRegions)
         )
             BeginRead(key.Keyspace, layout);
         return range;
@@ -55,15 +57,10 @@ internal sealed class Leaders(Endpoints endpoints, Func<string, Task<Answer?>> a
 
     private async Task ReadAsync(Endpoints.Endpoint endpoint, string keyspace, Layout layout)
     {
+        if (await reader.ReadAsync(endpoint, keyspace) is not { Ranges: { } ranges } read)
+            return;
         try
         {
-            if (
-                await ask($"{endpoint.Address}/v1/keyspaces/{UrlPath.Segment(keyspace)}/layout")
-                    is not { Failure: null } answer
-                || answer.Read(WireJson.Default.LayoutDocument) is not { Ranges: { } ranges } read
-            )
-                return;
-            endpoints.Identify(endpoint, read.Node, read.Region);
             lock (_layouts)
             {
                 var known = layout.Ranges.ToLookup(range => range.Id, range => range.Leader);
@@ -79,7 +76,7 @@ internal sealed class Leaders(Endpoints endpoints, Func<string, Task<Answer?>> a
                 ];
             }
         }
-        catch (Exception exception) when (exception is JsonException or FormatException)
+        catch (FormatException)
         {
             // Something other than a node has answered.
         }
@@ -98,11 +95,12 @@ internal sealed class Leaders(Endpoints endpoints, Func<string, Task<Answer?>> a
         public KnownRange[] Ranges { get; set; } = [];
 
         /// <returns>Whether to read the layout now.</returns>
-        public bool CountMiss(TimeProvider time)
+        public bool CountMiss(TimeProvider time, bool needsRegions)
         {
             lock (_lock)
             {
-                if (++_misses < MissesBeforeRead || (_wasRead && time.GetElapsedTime(ReadAt) < ShortestInterval))
+                var isDue = ++_misses >= MissesBeforeRead || (needsRegions && !_wasRead);
+                if (!isDue || (_wasRead && time.GetElapsedTime(ReadAt) < ShortestInterval))
                     return false;
                 (_misses, _wasRead, ReadAt) = (0, true, time.GetTimestamp());
                 return true;

@@ -18,7 +18,7 @@ internal static class RetryRules
     public static bool MayRepeat(Failure failure, bool isInTransaction) =>
         failure.Outcome switch
         {
-            Outcome.Unknown => true,
+            Outcome.Unknown => !failure.IsUndecidable,
             Outcome.NotApplied => failure.IsTemporary && !(isInTransaction && IsOverForTransaction(failure)),
             _ => false,
         };

@@ -16,6 +16,7 @@ internal sealed class Transport : IDisposable
     private readonly HttpClient _http;
     private readonly Endpoints _endpoints;
     private readonly DistanceProbe? _probe;
+    private readonly LayoutReader _layouts;
     private readonly Leaders? _leaders;
     private readonly Dictionary<Endpoints.Endpoint, Bundler> _bundlers;
     private readonly TimeProvider _time;
@@ -31,7 +32,8 @@ internal sealed class Transport : IDisposable
         if (!string.IsNullOrEmpty(options.ApiKey))
             _http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", $"Bearer {options.ApiKey}");
         _probe = options.PreferNearest && _endpoints.Count > 1 ? new DistanceProbe(_endpoints, _http, time) : null;
-        _leaders = _probe is null ? null : new Leaders(_endpoints, AskQuietlyAsync, time);
+        _layouts = new(_endpoints, AskQuietlyAsync, time);
+        _leaders = _probe is null ? null : new Leaders(_endpoints, _layouts, time);
         _bundlers = options.ShareRequests
             ? _endpoints.All.ToDictionary(endpoint => endpoint, endpoint => new Bundler(endpoint.Address, _http, time))
             : [];
@@ -103,7 +105,7 @@ internal sealed class Transport : IDisposable
         var began = _time.GetTimestamp();
         var isUnknown = call.IsWrite && call.MayArriveAgain;
         var left = Timeout;
-        var range = call.LeaderOf is { } key ? _leaders?.Find(key) : null;
+        var range = call.LeaderOf is { } key ? _leaders?.Find(key, needsRegions: call.IsIncrement) : null;
         IncrementRoute? route = null;
         Failure? reason = null;
         for (var attempts = 1; ; attempts++)
@@ -133,7 +135,8 @@ internal sealed class Transport : IDisposable
             if (call.IsIncrement && isUnknown)
             {
                 route ??= new(endpoint, call.LeaderOf!.Value.Keyspace);
-                await route.WidenAsync(this, _endpoints, Timeout - _time.GetElapsedTime(began), cancellationToken);
+                left = Timeout - _time.GetElapsedTime(began);
+                await route.WidenAsync(_layouts, _endpoints, left, _time, cancellationToken);
             }
 
             var pause = RetryRules.PauseAfter(failure, attempts, _endpoints.Count);

@@ -14,6 +14,7 @@ internal sealed record ProblemDocument(
     bool Retryable,
     List<RowDocument>? Keys,
     bool Final,
+    bool Undecidable,
     DateTimeOffset? Now
 );
 
@@ -148,7 +149,13 @@ internal sealed record RowDocument
     }
 }
 
-internal sealed record LayoutDocument(string Node, string Region, bool Hashed, List<RangeStart>? Ranges);
+internal sealed record LayoutDocument(
+    string Node,
+    string Region,
+    bool Hashed,
+    List<RangeStart>? Ranges,
+    bool? OneRegion
+);
 
 internal readonly record struct RangeStart(long Id, string Start64, bool Leads);
 

@@ -18,8 +18,11 @@ internal sealed class KeyspaceDirectory(MetaRequests requests, CatalogCache cata
     ) => (await requests.FindKeyspaceAsync(name, timeout, cancellationToken))?.Keyspace;
 
     public KeyspaceLayout? FindLayout(string name) =>
-        catalog.Current?.FindActive(name) is { } map
+        catalog.Current is { } view && view.FindActive(name) is { } map
             ? new(node.Name, node.Region, map.Ranges, range => host.FindLeader(range) is not null)
+            {
+                IsInOneRegion = PartitionCopies.AreInOneRegion(view, map),
+            }
             : null;
 
     public Failure? FindLostKeys(string name) => catalog.FindLostKeys(name);

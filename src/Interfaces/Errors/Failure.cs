@@ -53,6 +53,13 @@ public sealed record Failure(
     [Id(10)]
     public Timestamp Now { get; init; }
 
+    /// <summary>
+    /// For <see cref="ErrorCode.OutcomeUnknown"/>: whether the idempotency key of an earlier attempt is out of reach,
+    /// so that a repetition would get the same answer.
+    /// </summary>
+    [Id(11)]
+    public bool IsUndecidable { get; init; }
+
     /// <summary>Whether the same request can succeed later.</summary>
     public bool Retryable =>
         Code
@@ -76,4 +83,11 @@ public sealed record Failure(
 
     /// <summary>A failure whose effect is uncertain.</summary>
     public static Failure Unknown(ErrorCode code, string detail) => new(code, Outcome.Unknown, detail);
+
+    /// <summary>An unknown outcome that no repetition can find out.</summary>
+    public static Failure Undecidable(string detail) =>
+        Unknown(ErrorCode.OutcomeUnknown, detail) with
+        {
+            IsUndecidable = true,
+        };
 }

@@ -12,4 +12,8 @@ public sealed record KeyspaceLayout(
     string Region,
     IReadOnlyList<RangeDescriptor> Ranges,
     Func<RangeId, bool> Leads
-);
+)
+{
+    /// <summary>Whether all replicas are in one region, also those that are coming or leaving.</summary>
+    public bool IsInOneRegion { get; init; }
+}

@@ -1,12 +1,21 @@
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Interfaces.Queries;
 
-/// <summary>Creates, describes and deletes indexes. Calls fail with <see cref="GrainDbException"/>.</summary>
+/// <summary>
+/// Creates, describes and deletes indexes. Calls fail with <see cref="GrainDbException"/>. A change does not begin
+/// after its time <c>notAfter</c>, unless that is zero.
+/// </summary>
 internal interface IIndexes
 {
     /// <returns>The definition as it is stored; null if the same one existed.</returns>
-    Task<IndexDefinition?> CreateAsync(string keyspace, IndexDefinition index, CancellationToken cancellationToken);
+    Task<IndexDefinition?> CreateAsync(
+        string keyspace,
+        IndexDefinition index,
+        Timestamp notAfter,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Whether a request for an index would only repeat the definition of one that exists.</summary>
     bool Repeats(IndexDefinition requested, IndexDefinition existing);
@@ -20,7 +29,7 @@ internal interface IIndexes
     );
 
     /// <summary>Succeeds also if there is no such index.</summary>
-    Task DeleteAsync(string keyspace, string name, CancellationToken cancellationToken);
+    Task DeleteAsync(string keyspace, string name, Timestamp notAfter, CancellationToken cancellationToken);
 }
 
 /// <summary>The state of an index.</summary>

@@ -299,7 +299,7 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
             var result = await Node.Transactions.TransactAsync(request, budget.Left, cancellationToken);
             if (result is { Failure: null, Committed: false, IsFinal: false })
                 return unknown ?? result;
-            if (result.Failure is not { Outcome: not Outcome.Applied } failure)
+            if (result.Failure is not { Outcome: not Outcome.Applied, IsUndecidable: false } failure)
                 return result;
             if (failure.Outcome == Outcome.Unknown && request.Idempotency is { } stamp)
             {

@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 
 namespace GrainDb.Api.Tests.Fakes;
@@ -11,6 +12,7 @@ internal sealed class FakeQueries : IQueries, IIndexes
     public Task<IndexDefinition?> CreateAsync(
         string keyspace,
         IndexDefinition index,
+        Timestamp notAfter,
         CancellationToken cancellationToken
     ) => throw new NotSupportedException();
 
@@ -23,6 +25,6 @@ internal sealed class FakeQueries : IQueries, IIndexes
 
     public bool Repeats(IndexDefinition requested, IndexDefinition existing) => throw new NotSupportedException();
 
-    public Task DeleteAsync(string keyspace, string name, CancellationToken cancellationToken) =>
+    public Task DeleteAsync(string keyspace, string name, Timestamp notAfter, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 }

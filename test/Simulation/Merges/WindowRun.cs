@@ -77,7 +77,7 @@ internal sealed class WindowRun
         var index = new IndexDefinition("numbers", [], [], $"[{WindowReader.IndexedField}]");
         if (_cluster.Profile.IndexBatch > 0)
             _cluster.Insist("the index", node =>
-                node.Node.Queries.Indexes.CreateAsync(Window, index, CancellationToken.None)
+                node.Node.Queries.Indexes.CreateAsync(Window, index, notAfter: default, CancellationToken.None)
             );
         _cluster.RefreshViews();
         if (_cluster.HasFailed)

@@ -60,7 +60,7 @@ internal static class QueryRun
         {
             cluster.WaitUpTo(2);
             cluster.Insist("a new index", node =>
-                node.Node.Queries.Indexes.CreateAsync(keyspace.Name, index, CancellationToken.None)
+                node.Node.Queries.Indexes.CreateAsync(keyspace.Name, index, notAfter: default, CancellationToken.None)
             );
         }
 

@@ -35,8 +35,7 @@ internal static class LostKeys
             map is { IsGoing: true } || (mayBeNew && view.DeletedKeyspaces.MayInclude(since, other => other == name));
         if (!wasDeleted || AttemptFaults.ForgetDeletedKeyspace)
             return null;
-        return Failure.Unknown(
-            ErrorCode.OutcomeUnknown,
+        return Failure.Undecidable(
             "an earlier attempt may have taken effect, and its idempotency key may have been deleted with keyspace "
                 + $"'{name}'. This attempt did nothing. Read the data before you send the request with a new key"
         );

@@ -72,4 +72,19 @@ internal static class PartitionCopies
     /// <summary>Those whose nodes are neither lost nor removed.</summary>
     public static ReplicaDescriptor[] There(CatalogSnapshot snapshot, ReplicaDescriptor[] replicas) =>
         [.. replicas.Where(replica => !snapshot.IsGone(replica.Node))];
+
+    /// <summary>
+    /// Whether every node passes a write of a keyspace to the same region. Its declared regions do not tell that alone,
+    /// because they change at once, and the replicas follow later.
+    /// </summary>
+    public static bool AreInOneRegion(CatalogSnapshot snapshot, KeyspaceMap map) =>
+        map.Ranges.SelectMany(range =>
+                snapshot.FindMove(range.Id) is { } move
+                    ? [.. range.AllReplicas, .. move.Incoming ?? [], .. move.Leaving ?? []]
+                    : range.AllReplicas
+            )
+            .Select(replica => snapshot.RegionOf(replica.Node))
+            .OfType<string>()
+            .Union(map.Keyspace.Regions?.Copies ?? [], StringComparer.Ordinal)
+            .Count() <= 1;
 }

@@ -117,7 +117,11 @@ internal sealed class FinalRefusal(
             var refusal = stamp.FollowsUnanswered ? encode(result) : null;
             var isRefused = refusal is not null || result.Failure is { Outcome: Outcome.NotApplied };
             if (stamp.FollowsUnanswered && isRefused && !isKeyTaken && ranges.FindLostKeys(Keys.Key) is { } lost)
-                return T.Failed(lost);
+            {
+                // After a refusal that passes, a repetition may still find the stamp in the new keyspace.
+                return T.Failed(result.Failure is { Retryable: true } ? lost with { IsUndecidable = false } : lost);
+            }
+
             if (refusal is null && !isKeyTaken)
                 return result;
 

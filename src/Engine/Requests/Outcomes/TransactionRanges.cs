@@ -77,7 +77,10 @@ internal sealed class TransactionRanges(
     public ValueTask<RangeCommitResult> CommitAsync(RangeId range, RangeCommit request, TimeSpan timeout) =>
         RunAsync(
             snapshot => snapshot.FindRange(range),
-            found => router.Leader(range).CommitAsync(request with { Work = WorkAt(found, request.Work) }),
+            found =>
+                router
+                    .Leader(range)
+                    .CommitAsync(AdaptWork(found, request.Work) is { } work ? request with { Work = work } : request),
             RequestKind.Step,
             timeout,
             CancellationToken.None,
@@ -89,7 +92,10 @@ internal sealed class TransactionRanges(
     public ValueTask<PrepareResult> PrepareAsync(RangeId range, RangePrepare request, TimeSpan timeout) =>
         RunAsync(
             snapshot => snapshot.FindRange(range),
-            found => router.Leader(range).PrepareAsync(request with { Work = WorkAt(found, request.Work) }),
+            found =>
+                router
+                    .Leader(range)
+                    .PrepareAsync(AdaptWork(found, request.Work) is { } work ? request with { Work = work } : request),
             RequestKind.Step,
             timeout,
             CancellationToken.None,
@@ -98,12 +104,18 @@ internal sealed class TransactionRanges(
             snapshot => PrepareResult.Failed(RefusalOfMissing(snapshot, range, request.Work.Transaction.Began))
         );
 
-    private TransactionWork WorkAt(RangeDescriptor range, TransactionWork work) =>
-        work with
-        {
-            Generation = range.Generation,
-            Idempotency = catalog.GuardRepetition(work.Idempotency, range.Keyspace),
-        };
+    /// <summary>Returns the work as a range must get it; null if it needs no change, as nearly always.</summary>
+    private TransactionWork? AdaptWork(RangeDescriptor range, TransactionWork work)
+    {
+        var stamp = catalog.GuardRepetition(work.Idempotency, range.Keyspace);
+        return work.Generation == range.Generation && ReferenceEquals(stamp, work.Idempotency)
+            ? null
+            : work with
+            {
+                Generation = range.Generation,
+                Idempotency = stamp,
+            };
+    }
 
     public async ValueTask<RangeDecision> DecideAsync(RangeId range, RangeDecide request, TimeSpan timeout)
     {

@@ -259,8 +259,7 @@ internal sealed class EventualRouter(
         && serving != nodes.Region
         && configuration.All.Any(replica => configuration.RegionOf(replica.Node) != serving)
         && !AttemptFaults.RepeatInAnyRegion
-            ? Failure.Unknown(
-                ErrorCode.OutcomeUnknown,
+            ? Failure.Undecidable(
                 $"region {serving} does not know this increment, but an earlier attempt may have reached another "
                     + $"region, because region {nodes.Region} has no replicas of '{request.Keyspace}'. "
                     + "This attempt did nothing"

@@ -18,6 +18,7 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
     public async Task<IndexDefinition?> CreateAsync(
         string keyspace,
         IndexDefinition index,
+        Timestamp notAfter,
         CancellationToken cancellationToken
     )
     {
@@ -32,10 +33,7 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
             var view = await requests.RefreshAsync(cancellationToken);
             var map = QueryStore.RequireKeyspace(view, keyspace);
             stored = map.Indexes.FirstOrDefault(each => each.Definition.Name == index.Name);
-            if (
-                stored is null
-                && await requests.TryChangeAsync(view, view.Catalog, [Add(view, map, index)], cancellationToken)
-            )
+            if (stored is null && await TryChangeAsync(view, Add(view, map, index), notAfter, cancellationToken))
                 stored = new(map.Keyspace, index);
         } while (stored is null);
 
@@ -84,7 +82,7 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
         }
     }
 
-    public async Task DeleteAsync(string keyspace, string name, CancellationToken cancellationToken)
+    public async Task DeleteAsync(string keyspace, string name, Timestamp notAfter, CancellationToken cancellationToken)
     {
         for (var isGone = false; !isGone; )
         {
@@ -93,11 +91,25 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
             var rest = map.Indexes.Select(index => index.Definition).Where(index => index.Name != name).ToList();
             isGone =
                 rest.Count == map.Indexes.Count
-                || await requests.TryChangeAsync(view, view.Catalog, [IndexRows.With(map, rest)], cancellationToken);
+                || await TryChangeAsync(view, IndexRows.With(map, rest), notAfter, cancellationToken);
         }
 
         await AnnounceAsync();
     }
+
+    /// <summary>
+    /// This node can check the time itself, because the write holds only if the catalog is still as it was before the
+    /// check. So a pause after the check cannot make it undo a later change.
+    /// </summary>
+    private Task<bool> TryChangeAsync(
+        CatalogSnapshot view,
+        MetaChange change,
+        Timestamp notAfter,
+        CancellationToken cancellationToken
+    ) =>
+        !notAfter.IsZero && NotAfter.Check(context.Clock.Now(), stamp: null, notAfter) is { } untimely
+            ? throw new GrainDbException(untimely)
+            : requests.TryChangeAsync(view, view.Catalog, [change], cancellationToken);
 
     private static MetaChange Add(CatalogSnapshot view, KeyspaceMap map, IndexDefinition index)
     {
