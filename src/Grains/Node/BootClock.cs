@@ -6,7 +6,8 @@ namespace GrainDb.Grains.Node;
 /// The system's clocks, with a monotonic one that goes on while the machine is suspended. On Linux, .NET reads
 /// <c>CLOCK_MONOTONIC</c>, which stands still then. A leader that wakes would trust a lease that has long ended, and
 /// the node would draw old timestamps. <c>CLOCK_BOOTTIME</c> is the same clock plus the time of all suspensions
-/// (clock_gettime(2)). Timers are the system's, so they are late after a suspension, which is safe.
+/// (clock_gettime(2)). Timers are the system's, so they are late after a suspension. That is safe for the node, but
+/// the holder of a client's lease learns of its loss late (docs/leases.md).
 /// </summary>
 internal sealed class BootClock : TimeProvider
 {

@@ -73,12 +73,14 @@ public interface IClusterView
 
     /// <summary>
     /// Does the same, and returns the strong ranges that may still have versions from before their retention: those
-    /// without a leader in memory, and those that had to keep such versions.
+    /// without a leader in memory, and those that had to keep such versions. A view that cannot tell returns all
+    /// ranges.
     /// </summary>
     async Task<IReadOnlyList<RangeId>> CollectGarbageAndListPendingAsync(CancellationToken cancellationToken)
     {
         await CollectGarbageAsync(cancellationToken);
-        return [];
+        var ranges = await GetRangesAsync(null, unhealthyOnly: false, cancellationToken);
+        return [.. ranges.Select(range => range.Descriptor.Id)];
     }
 
     /// <summary>

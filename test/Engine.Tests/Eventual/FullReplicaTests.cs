@@ -75,6 +75,33 @@ public sealed class FullReplicaTests
         Assert.Equal(["v"], EventualTrio.Values(_trio.StateAt("node3", "a")));
     }
 
+    [Theory]
+    [InlineData("node3", true, true)]
+    [InlineData("node3", false, false)]
+    [InlineData("node2", true, false)]
+    public void Only_a_move_does_without_an_exhausted_replica_that_leaves(string full, bool isForMove, bool isComplete)
+    {
+        _trio.Isolate(full);
+        Assert.Null(Put("a", EventualLevel.Quorum));
+        Assert.Null(_trio.Write(full, ReplicaRig.Put("b", "only there"), EventualLevel.One).Failure);
+        _trio.Heal();
+        Squeeze.To(MemoryOf(full), 130);
+        var joint = _trio.Configuration with
+        {
+            Version = 2,
+            Incoming = [EventualTrio.IdOf("node1"), EventualTrio.IdOf("node2")],
+        };
+        var repair = _trio.Repair("node1");
+        repair.LeaversMayStayBehind = isForMove;
+
+        var report = _trio.Run(repair.RunAsync(joint, CancellationToken.None));
+
+        Assert.Equal(isComplete, report.IsComplete);
+        Assert.True(_trio.StateAt(full, "a").IsEmpty);
+        if (isComplete)
+            Assert.Equal(["only there"], EventualTrio.Values(_trio.StateAt("node1", "b")));
+    }
+
     private MemoryGuard MemoryOf(string node) => _trio.Replica(node).Options.Memory;
 
     private Failure? Put(string key, EventualLevel level) =>

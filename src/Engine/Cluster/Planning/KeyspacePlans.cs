@@ -101,11 +101,17 @@ internal static class KeyspacePlans
             .Ranges.SelectMany(range => range.Nodes.GroupBy(snapshot.RegionOf, StringComparer.Ordinal))
             .Where(nodes => nodes.Key is not null && !staying.Contains(nodes.Key, StringComparer.Ordinal))
             .ToList();
-        var silent = leaving.Where(nodes => nodes.Count(isUp) * 2 < nodes.Count()).Select(nodes => nodes.Key);
+        var silent = leaving.Where(nodes => nodes.Count(isUp) * 2 < nodes.Count()).Select(nodes => nodes.Key).ToList();
         foreach (var region in silent.Distinct(StringComparer.Ordinal))
             yield return $"Region {region} does not answer. The change waits until its nodes answer or count as lost. "
                 + "If they count as lost, reads at every level miss the writes that the other regions have not got, "
                 + "until those nodes return.";
+        var down = map
+            .Ranges.SelectMany(range => range.Nodes)
+            .Distinct(StringComparer.Ordinal)
+            .Where(node => !isUp(node) && !snapshot.IsGone(node) && !silent.Contains(snapshot.RegionOf(node)));
+        foreach (var node in leaving.Count > 0 ? down : [])
+            yield return $"Node {node} does not answer. The change waits until it answers or counts as lost.";
         if (leaving.Count > 0 && !snapshot.AllNodesKnow(NodeRow.FormatOf060))
             yield return "Some nodes run 0.5.0. Until the operation is done, a read can miss writes that mostly the "
                 + "leaving regions have. Finish the upgrade first to avoid that.";

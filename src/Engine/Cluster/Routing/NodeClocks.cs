@@ -11,6 +11,9 @@ internal sealed class NodeClocks(INodes nodes, TimeProvider time)
     /// <summary>Whoever asks has another way after the largest offset between clocks.</summary>
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>A node that is alone in its region has no other way, so it waits for any round trip.</summary>
+    private static readonly TimeSpan RemoteAnswerTimeout = TimeSpan.FromSeconds(2);
+
     private SharedRounds<Timestamp?>? _rounds;
     private SharedRounds<Timestamp?>? _nearRounds;
 
@@ -33,7 +36,7 @@ internal sealed class NodeClocks(INodes nodes, TimeProvider time)
         var health = nodes.Health;
         if (health.IsAnyCutOff || health.Nodes.Values.Count(other => other is { IsRemote: true, IsUp: false }) > 1)
             return null;
-        var others = health.Up.Where(name => name != nodes.Self).Select(AskAsync).ToList();
+        var others = health.Up.Where(name => name != nodes.Self).Select(name => AskAsync(name, AnswerTimeout)).ToList();
         var clocks = Array.ConvertAll(await Task.WhenAll(others), answer => answer?.Newest ?? Timestamp.Zero);
         return clocks.Contains(Timestamp.Zero) ? null : clocks.DefaultIfEmpty().Max();
     }
@@ -42,9 +45,32 @@ internal sealed class NodeClocks(INodes nodes, TimeProvider time)
     {
         var health = nodes.Health;
         var others = health.Up.Where(name => name != nodes.Self).ToLookup(name => health[name].IsRemote);
-        var asked = (others.Contains(false) ? others[false] : others[true]).Select(AskAsync).ToList();
-        var answers = (await Task.WhenAll(asked)).OfType<MetaKnowledge>().ToList();
-        return answers.Count * 2 < asked.Count ? null : answers.Select(PresentOf).DefaultIfEmpty().Max();
+        var (names, timeout) = others.Contains(false)
+            ? (others[false], AnswerTimeout)
+            : (others[true], RemoteAnswerTimeout);
+        return await HighestOfMostAsync([
+            .. names.Select(async name =>
+                await AskAsync(name, timeout) is { } answer ? PresentOf(answer) : (Timestamp?)null
+            ),
+        ]);
+    }
+
+    /// <summary>
+    /// Returns the highest time as soon as more than half of the nodes have answered. Exactly half are enough only when
+    /// the others have failed to answer, because a single answer may come from a node that was frozen too.
+    /// </summary>
+    internal static async Task<Timestamp?> HighestOfMostAsync(List<Task<Timestamp?>> waiting)
+    {
+        var (asked, answered, highest) = (waiting.Count, 0, Timestamp.Zero);
+        while (waiting.Count > 0 && answered * 2 <= asked)
+        {
+            var ended = await Task.WhenAny(waiting);
+            waiting.Remove(ended);
+            if (await ended is { } present)
+                (answered, highest) = (answered + 1, Timestamp.Later(highest, present));
+        }
+
+        return answered * 2 < asked ? null : highest;
     }
 
     /// <summary>An idle node has drawn no timestamp for a while, so its time counts too.</summary>
@@ -54,11 +80,11 @@ internal sealed class NodeClocks(INodes nodes, TimeProvider time)
             : answer.Newest;
 
     /// <returns>Null when it did not answer.</returns>
-    private async Task<MetaKnowledge?> AskAsync(string name)
+    private async Task<MetaKnowledge?> AskAsync(string name, TimeSpan timeout)
     {
         try
         {
-            return await nodes.GetMetaKnowledgeAsync(name).WaitAsync(AnswerTimeout, time);
+            return await nodes.GetMetaKnowledgeAsync(name).WaitAsync(timeout, time);
         }
         catch (Exception)
         {

@@ -43,6 +43,7 @@ internal sealed class Exchange
 
     private readonly CancellationToken _cancellationToken;
     private ExchangeReport _report = ExchangeReport.None;
+    private bool _onlyFetches;
 
     public Exchange(
         EventualReplica replica,
@@ -64,6 +65,12 @@ internal sealed class Exchange
         _joinsLeaves = configuration.Regions is not null;
         _cancellationToken = cancellationToken;
     }
+
+    /// <summary>
+    /// Whether the exchange goes on if the partner does not take states. It then only fetches, so a complete exchange
+    /// says nothing about what the partner has.
+    /// </summary>
+    public bool MayOnlyFetch { get; init; }
 
     /// <summary>Carries it out. An answer that does not come, or a refusal, ends it.</summary>
     /// <exception cref="OperationCanceledException">The caller gave up.</exception>
@@ -184,7 +191,7 @@ internal sealed class Exchange
         List<ReadOnlyMemory<byte>> send = [.. ours.Keys.Where(key => !known.Contains(key))];
         _report = _report with { Differing = _report.Differing + fetch.Count + send.Count };
         send.AddRange(await FetchAsync(fetch));
-        if (!EventualFaults.RepairOneWay)
+        if (!_onlyFetches && !EventualFaults.RepairOneWay)
             await SendAsync(send);
     }
 
@@ -246,6 +253,9 @@ internal sealed class Exchange
                 _partner,
                 new(_partner.Id, _configuration, own.Epoch, there)
             );
+            _onlyFetches = MayOnlyFetch && taken is not { Outcome: EventualOutcome.Done };
+            if (_onlyFetches)
+                return;
             var refused = !_isMember && taken is { Outcome: EventualOutcome.OldEpoch } ? there.Length : 0;
             if (refused == 0)
                 Taken(taken);

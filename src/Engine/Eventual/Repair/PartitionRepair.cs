@@ -39,6 +39,13 @@ public sealed class PartitionRepair
     public DateTimeOffset? LastAgreement { get; private set; }
 
     /// <summary>
+    /// Whether a comparison is complete although a partner that leaves in a move does not take states. The move needs
+    /// only what that partner has, and must not wait for room on its node. A collection of tombstones must not set
+    /// this, because it relies on every partner having the deletions.
+    /// </summary>
+    internal bool LeaversMayStayBehind { get; set; }
+
+    /// <summary>
     /// Compares the replica with all others: one after the other with those of its region, and with one of each other
     /// region. That moves nearly all states. The remaining comparisons mostly wait for the network, and run at once.
     /// </summary>
@@ -80,7 +87,14 @@ public sealed class PartitionRepair
         ReplicaDescriptor partner,
         PartitionConfiguration configuration,
         CancellationToken cancellationToken
-    ) => new Exchange(_replica, partner, _transport, _options, _time, configuration, cancellationToken).RunAsync();
+    )
+    {
+        ArgumentNullException.ThrowIfNull(configuration);
+        return new Exchange(_replica, partner, _transport, _options, _time, configuration, cancellationToken)
+        {
+            MayOnlyFetch = LeaversMayStayBehind && configuration.IsJoint && !configuration.Incoming.Contains(partner),
+        }.RunAsync();
+    }
 
     private IEnumerable<ReplicaDescriptor> Others(PartitionConfiguration configuration) =>
         configuration.All.Where(replica => replica.Id != _replica.Id);

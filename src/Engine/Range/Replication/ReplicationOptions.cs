@@ -23,7 +23,7 @@ public sealed record ReplicationOptions
     /// Whether this node's clocks may have stood still without its knowledge. Its lease then proves nothing, and
     /// neither does the age of its state. Unlike the other options, this one may differ between nodes.
     /// </summary>
-    public bool ClocksMayFreeze { get; init; }
+    internal bool ClocksMayFreeze { get; init; }
 
     /// <summary>How old closed timestamps are by the leader's clock.</summary>
     public TimeSpan ClosedLag { get; init; } = TimeSpan.FromMilliseconds(200);

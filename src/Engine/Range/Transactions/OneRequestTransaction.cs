@@ -186,7 +186,17 @@ public sealed class OneRequestTransaction
             TransactionLimits.MaxDuration
         );
         if (settles && options.AsOf.IsZero)
-            options = options with { AsOf = await PresentSnapshot.SettleAsync(_context, cancellationToken) };
+        {
+            var (present, behind) = await PresentSnapshot.TrySettleAsync(
+                _context,
+                _context.Clock.Now(),
+                cancellationToken
+            );
+            if (behind is not null)
+                return TransactResult.Failed(behind);
+            options = options with { AsOf = present };
+        }
+
         var transaction = new TransactionCoordinator(_context, id, _context.Clock.Now(), options)
         {
             StampedWrite = _request is { StampsFirstWrite: true, Writes: [var first, ..] } ? first : null,

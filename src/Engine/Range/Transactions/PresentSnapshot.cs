@@ -45,30 +45,32 @@ public static class PresentSnapshot
     /// refuse each other. This node's clock is raised to the snapshot, as after any message, so that its later events
     /// get higher timestamps.
     /// </remarks>
+    /// <exception cref="GrainDbException">This node's clocks may freeze, and it cannot confirm its time.</exception>
     public static async Task<Timestamp> SettleAsync(CoordinatorContext context, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(context);
-        return await SettleAsync(context, context.Clock.Now(), cancellationToken);
+        var (snapshot, failure) = await TrySettleAsync(context, context.Clock.Now(), cancellationToken);
+        return failure is null ? snapshot : throw new GrainDbException(failure);
     }
 
     /// <summary>
     /// The same for a reader that has drawn <paramref name="began"/> from this node's clock. If no other clock is above
-    /// that, it is the result.
+    /// that, it is the result. A node that cannot confirm its time returns a failure.
     /// </summary>
-    internal static async Task<Timestamp> SettleAsync(
+    internal static async Task<(Timestamp Snapshot, Failure? Failure)> TrySettleAsync(
         CoordinatorContext context,
         Timestamp began,
         CancellationToken cancellationToken
     )
     {
         if (CoordinatorFaults.TrustOwnClock)
-            return began;
+            return (began, null);
         var started = context.Time.GetTimestamp();
         var highest = await ReadClocksAsync(context, cancellationToken);
         while (highest is { } ahead && context.Time.GetElapsedTime(started) < FollowTimeout)
         {
             if (context.Clock.TryReceive(ahead))
-                return Timestamp.Later(began, ahead);
+                return (Timestamp.Later(began, ahead), null);
             await Task.Delay(context.Clock.MaxOffset, context.Time, cancellationToken);
         }
 
@@ -76,7 +78,7 @@ public static class PresentSnapshot
         if (context.ReadPresent is not null)
         {
             if (await FrozenClock.CatchUpAsync(context, cancellationToken) is { } behind)
-                throw new GrainDbException(behind);
+                return (Timestamp.Zero, behind);
             (began, started) = (context.Clock.Now(), context.Time.GetTimestamp());
         }
 
@@ -85,7 +87,7 @@ public static class PresentSnapshot
             await Task.Delay(left, context.Time, cancellationToken);
         var snapshot = began.Add(context.Clock.MaxOffset);
         context.Clock.TryReceive(snapshot);
-        return snapshot;
+        return (snapshot, null);
     }
 
     private static async Task<Timestamp?> ReadClocksAsync(

@@ -62,6 +62,12 @@ internal sealed class ScanPlan
                 ? await RunAsync(Timestamp.Zero, reader: null)
                 : await ReadPresentAsync(cancellationToken);
 
+        // A leader answers at this node's time, and takes that for the present.
+        if (
+            _consistency.Level == ReadLevel.Bounded
+            && await FrozenClock.CatchUpAsync(_context, cancellationToken) is { } behind
+        )
+            return ScanResult.Failed(behind);
         return
             _map.Keyspace.Regions is not null
             && await RunAsync(_context.Clock.Now(), reader: null, mayReadEarlier: true)
@@ -79,7 +85,14 @@ internal sealed class ScanPlan
     {
         // A query's page is too dear to be read twice.
         if (Values is not null)
-            return await RunAsync(await PresentSnapshot.SettleAsync(_context, cancellationToken), reader: null);
+        {
+            var (at, unconfirmed) = await PresentSnapshot.TrySettleAsync(
+                _context,
+                _context.Clock.Now(),
+                cancellationToken
+            );
+            return unconfirmed is null ? await RunAsync(at, reader: null) : ScanResult.Failed(unconfirmed);
+        }
 
         if (await FrozenClock.CatchUpAsync(_context, cancellationToken) is { } behind)
             return ScanResult.Failed(behind);
@@ -99,7 +112,9 @@ internal sealed class ScanPlan
 
         if (page.ResumeKey is null)
             return page;
-        var settled = await PresentSnapshot.SettleAsync(_context, began, cancellationToken);
+        var (settled, failure) = await PresentSnapshot.TrySettleAsync(_context, began, cancellationToken);
+        if (failure is not null)
+            return ScanResult.Failed(failure);
         return settled <= present ? page : await RunAsync(settled, reader: null);
     }
 

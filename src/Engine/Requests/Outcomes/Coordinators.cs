@@ -40,7 +40,15 @@ internal sealed class Coordinators(
             return TransactionBegun.Failed(invalid);
         if (!context.Clock.TryReceive(options.Seen))
             return TransactionBegun.Failed(SeenInFuture(options.Seen));
-        options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
+        try
+        {
+            options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
+        }
+        catch (GrainDbException unconfirmed)
+        {
+            return TransactionBegun.Failed(unconfirmed.Failure);
+        }
+
         var claim = options is { ReadOnly: false, Claim: [_, ..] keys }
             ? await Claim.TakeAsync(context, keys.Select(key => (key, false)), budget, cancellationToken)
             : null;

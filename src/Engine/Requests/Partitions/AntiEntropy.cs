@@ -182,7 +182,7 @@ internal sealed class AntiEntropy(
         }
 
         var before = replica.GetFigures();
-        var repair = new PartitionRepair(replica, transport, options, Time);
+        var repair = new PartitionRepair(replica, transport, options, Time) { LeaversMayStayBehind = true };
         var report = await repair.RunAsync(partition.Compared, stopping);
         instruments.Compared(report);
         EventualHostLog.Compared(

@@ -328,9 +328,9 @@ internal sealed partial class ClusterView(
     {
         // A leader counts the retention back from its own clock, which may be behind this one.
         var asked = clock.Now().Add(-clock.MaxOffset);
-        var ranges = await GetRangesAsync(null, unhealthyOnly: false, cancellationToken);
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        List<RangeId> pending = [];
+        var ranges = await GetRangesAsync(null, unhealthyOnly: false, cancellationToken);
+        HashSet<RangeId> pending = [];
         Failure? first = null;
         foreach (var range in ranges)
         {
@@ -353,7 +353,19 @@ internal sealed partial class ClusterView(
             }
         }
 
-        return first is null ? [.. pending.OrderBy(id => id.Value)] : throw new GrainDbException(first);
+        if (first is not null)
+            throw new GrainDbException(first);
+
+        // A range that was split off meanwhile may have taken its old versions along before they were collected.
+        var after = await meta.RefreshAsync(cancellationToken);
+        pending.UnionWith(
+            after
+                .Ranges.Concat(after.Splits.Select(split => split.New))
+                .Where(range => after.FindKeyspace(range.Keyspace)?.Keyspace.Family == KeyspaceFamily.Strong)
+                .Select(range => range.Id)
+                .Except(snapshot.Ranges.Select(range => range.Id))
+        );
+        return [.. pending.OrderBy(id => id.Value)];
     }
 
     /// <returns>The threshold up to which the range has removed its old versions.</returns>

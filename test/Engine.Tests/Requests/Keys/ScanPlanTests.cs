@@ -3,6 +3,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Keys;
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
@@ -92,6 +93,40 @@ public sealed class ScanPlanTests
         } while (query.ResumeKey is not null);
 
         Assert.Equal([0, 0, 1], counts);
+    }
+
+    [Fact]
+    public async Task A_bounded_scan_catches_up_with_other_nodes_if_clocks_may_freeze()
+    {
+        var leader = new PagingLeader();
+        using var cluster = new TransactionCluster(seed: 1);
+        var context = cluster.NextNode().Context;
+        var present = context.Clock.Now().Add(context.Clock.MaxOffset / 2);
+        context = context with { ReadPresent = () => Task.FromResult<Timestamp?>(present) };
+        var bounded = ReadConsistency.Linearizable with { Level = ReadLevel.Bounded };
+
+        await new ScanPlan(cluster.MapOf("ordered"), Query(limit: 1), bounded, context, leader).RunAsync(
+            CancellationToken.None
+        );
+
+        Assert.True(Assert.Single(leader.Presents) >= present);
+    }
+
+    [Fact]
+    public async Task A_scan_returns_a_failure_if_the_other_nodes_fall_silent_after_its_first_page()
+    {
+        using var cluster = new TransactionCluster(seed: 1);
+        var answers = new Queue<Timestamp?>([Timestamp.Zero, null]);
+        var context = cluster.NextNode().Context with
+        {
+            ReadClocks = () => Task.FromResult<Timestamp?>(null),
+            ReadPresent = () => Task.FromResult(answers.Dequeue()),
+        };
+
+        var page = await ReadAsync(cluster.MapOf("ordered"), Query(limit: 1), context, new PagingLeader());
+
+        Assert.True(page.Failure is { Code: ErrorCode.Unavailable, Outcome: Outcome.NotApplied });
+        Assert.Empty(answers);
     }
 
     private static bool MissesAWrite(int seed, string keyspace, bool reverse, bool hearsClocks)
