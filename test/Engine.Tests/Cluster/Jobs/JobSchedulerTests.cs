@@ -3,7 +3,6 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
-using GrainDb.Simulation.Hosting;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
