@@ -32,7 +32,7 @@ first_program() { # the one that README.md shows, on this check's address
 first_test() { # the one that README.md shows is the one that `dotnet test` runs
     local shown
     shown=$(code_of README.md csharp | sed -n '/GrainDbCluster/,$p')
-    [[ $(sed 's/^ *//' "$root/test/Client.Tests/Testing/ExampleTests.cs") == *"${shown:?}"* ]]
+    [[ $(sed 's/^ *//' "$root/test/Users.Tests/Testing/ExampleTests.cs") == *"${shown:?}"* ]]
 }
 
 systems() { # heading...

@@ -25,7 +25,7 @@ public sealed class ExampleTests
     public void The_page_shows_the_example_that_runs()
     {
         var source = File.ReadAllText(
-            Path.Combine(Repository.Root, "test", "Client.Tests", "Testing", "ExampleTests.cs")
+            Path.Combine(Repository.Root, "test", "Users.Tests", "Testing", "ExampleTests.cs")
         );
         var example = source[
             source.IndexOf("public sealed class BasketTests", StringComparison.Ordinal)..source.IndexOf(
