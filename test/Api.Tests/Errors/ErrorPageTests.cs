@@ -26,6 +26,8 @@ public sealed partial class ErrorPageTests
         "otel_metric_overflow",
         "process_order",
         "protocol_error",
+        "proxy_pass",
+        "proxy_ssl_verify",
         "reserve_inventory",
         "sched_yield",
         "shared_buffers",
