@@ -132,6 +132,7 @@ public sealed class WriteFenceTests : IAsyncLifetime
             if (
                 isSync
                 && path.Contains($"/ranges/{RangeId.Meta}/", StringComparison.Ordinal)
+                && path.EndsWith(".log", StringComparison.Ordinal) // no write waits for the sync of the log's slot
                 && after(meta.Current!)
                 && came.TrySetResult()
             )

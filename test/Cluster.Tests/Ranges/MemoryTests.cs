@@ -80,7 +80,8 @@ public sealed class MemoryTests
         var left = 1;
         GrainDbCluster.FilesOf(cluster.Nodes[0]).Disturbance = (path, _) =>
         {
-            if (path.Contains($"/{range}/", StringComparison.Ordinal) && Interlocked.Exchange(ref left, 0) == 1)
+            // Not the log's slot, which is also synced in the background.
+            if (path.Contains($"/{range}/wal-", StringComparison.Ordinal) && Interlocked.Exchange(ref left, 0) == 1)
                 throw new InsufficientMemoryException();
         };
     }
