@@ -1,5 +1,5 @@
+using System.Net;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace GrainDb.Silo.Hosting;
@@ -25,14 +25,11 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
     /// </summary>
     private const int QuietRounds = 25;
 
-    /// <summary>
-    /// The same without open connections. Kestrel may just have accepted one that is not counted yet.
-    /// </summary>
-    private const int EmptyRounds = 3;
-
     private readonly Lock _lock = new();
     private readonly List<ListenSocket> _listening = [];
     private readonly CancellationTokenSource _closed = new();
+
+    /// <summary>The open connections, and the listeners that can still hand one to Kestrel.</summary>
     private int _open;
     private int _begun;
 
@@ -55,12 +52,12 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
         };
     }
 
-    public void Configure(ListenOptions listen)
-    {
-        ArgumentNullException.ThrowIfNull(listen);
-        SocketThreads.Configure(listen);
-        listen.Use(next => connection => CountAsync(next, connection));
-    }
+    /// <summary>Counts what Kestrel accepts. Call it after <c>UseSockets</c>: the last transport wins.</summary>
+    public void CountIn(IServiceCollection services) =>
+        services.AddSingleton<IConnectionListenerFactory>(provider => new CountingTransport(
+            this,
+            ActivatorUtilities.CreateInstance<SocketTransportFactory>(provider)
+        ));
 
     /// <summary>
     /// Stops listening, and waits until the open connections have ended or are idle. Before this, answers must begin to
@@ -75,11 +72,7 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
         await _closed.CancelAsync();
         var started = time.GetTimestamp();
         var last = (Open: -1, Begun: -1);
-        for (
-            var quiet = 0;
-            quiet < (last.Open == 0 ? EmptyRounds : QuietRounds) && time.GetElapsedTime(started) < CloseTimeout;
-
-        )
+        for (var quiet = 0; last.Open != 0 && quiet < QuietRounds && time.GetElapsedTime(started) < CloseTimeout; )
         {
             await Task.Delay(Round, time);
             var now = (Volatile.Read(ref _open), Volatile.Read(ref _begun));
@@ -90,17 +83,51 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
 
     public void Dispose() => _closed.Dispose();
 
-    private async Task CountAsync(ConnectionDelegate next, ConnectionContext connection)
+    private void Opened()
     {
         Interlocked.Increment(ref _begun);
         Interlocked.Increment(ref _open);
-        try
+    }
+
+    private void Ended() => Interlocked.Decrement(ref _open);
+
+    private sealed class CountingTransport(HttpConnections owner, SocketTransportFactory sockets)
+        : IConnectionListenerFactory
+    {
+        public async ValueTask<IConnectionListener> BindAsync(
+            EndPoint endpoint,
+            CancellationToken cancellationToken = default
+        )
         {
-            await next(connection);
+            var listener = await sockets.BindAsync(endpoint, cancellationToken);
+            owner.Opened();
+            return new CountingListener(owner, listener);
         }
-        finally
+    }
+
+    /// <summary>
+    /// A middleware would count too late: on a busy machine, an accepted connection can wait long for its thread.
+    /// </summary>
+    private sealed class CountingListener(HttpConnections owner, IConnectionListener inner) : IConnectionListener
+    {
+        public EndPoint EndPoint => inner.EndPoint;
+
+        public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
-            Interlocked.Decrement(ref _open);
+            if (await inner.AcceptAsync(cancellationToken) is not { } connection)
+            {
+                owner.Ended(); // its socket is closed, and Kestrel does not ask again
+                return null;
+            }
+
+            owner.Opened();
+            connection.ConnectionClosed.UnsafeRegister(static state => ((HttpConnections)state!).Ended(), owner);
+            return connection;
         }
+
+        public ValueTask UnbindAsync(CancellationToken cancellationToken = default) =>
+            inner.UnbindAsync(cancellationToken);
+
+        public ValueTask DisposeAsync() => inner.DisposeAsync();
     }
 }

@@ -61,7 +61,8 @@ public static class HttpHosting
                     MaxReadBufferBytes
                 );
             })
-            .ConfigureKestrel(kestrel => Configure(kestrel, options.Http, connections, certificate));
+            .ConfigureKestrel(kestrel => Configure(kestrel, options.Http, certificate));
+        connections.CountIn(builder.Services);
         GrainDbApi.AddLimits(builder.Services, ApiOptionsOf(options, connections, hasRegions: null));
     }
 
@@ -133,12 +134,7 @@ public static class HttpHosting
             EffectiveConfiguration = options.Values.Shown().ToDictionary(),
         };
 
-    private static void Configure(
-        KestrelServerOptions kestrel,
-        HttpBinding binding,
-        HttpConnections connections,
-        HttpsCertificate? certificate
-    )
+    private static void Configure(KestrelServerOptions kestrel, HttpBinding binding, HttpsCertificate? certificate)
     {
         kestrel.Limits.MaxConcurrentConnections = Math.Clamp(
             Descriptors.Limit - OtherDescriptors,
@@ -156,7 +152,7 @@ public static class HttpHosting
 
         void ConfigureEndpoint(ListenOptions listen)
         {
-            connections.Configure(listen);
+            SocketThreads.Configure(listen);
             certificate?.Configure(listen);
         }
     }

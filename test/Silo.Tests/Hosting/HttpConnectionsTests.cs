@@ -86,6 +86,31 @@ public sealed class HttpConnectionsTests
     }
 
     [Fact]
+    public async Task A_connection_that_was_accepted_is_waited_for_although_nothing_has_begun_to_serve_it()
+    {
+        var cancellationToken = TestContext.Current.CancellationToken;
+        var time = new PatientTime();
+        using var connections = new HttpConnections(time);
+        var accepted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var server = await StartAsync(
+            connections,
+            response => response.WriteAsync("answered", CancellationToken.None),
+            beforeServing: () =>
+            {
+                accepted.SetResult();
+                return time.ManyTimers.WaitAsync(Hanging.Limit, cancellationToken);
+            }
+        );
+        var asking = AskAsync(EndPointOf(server), cancellationToken);
+        await accepted.Task.WaitAsync(Hanging.Limit, cancellationToken);
+
+        await connections.DrainAsync().WaitAsync(Hanging.Limit, cancellationToken);
+
+        Assert.True(time.ManyTimers.IsCompleted);
+        Assert.Contains("answered", await asking, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_thread_of_its_socket_serves_a_request()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "other systems use the pool");
@@ -106,7 +131,11 @@ public sealed class HttpConnectionsTests
         Assert.Equal("socket", thread);
     }
 
-    private static async Task<WebApplication> StartAsync(HttpConnections connections, Func<HttpResponse, Task> answer)
+    private static async Task<WebApplication> StartAsync(
+        HttpConnections connections,
+        Func<HttpResponse, Task> answer,
+        Func<Task>? beforeServing = null
+    )
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder
@@ -114,9 +143,21 @@ public sealed class HttpConnectionsTests
             .UseSockets(connections.Configure)
             .ConfigureKestrel(kestrel =>
             {
-                kestrel.ConfigureEndpointDefaults(connections.Configure);
+                kestrel.ConfigureEndpointDefaults(listen =>
+                {
+                    if (beforeServing is not null)
+                        listen.Use(next =>
+                            async connection =>
+                            {
+                                await beforeServing();
+                                await next(connection);
+                            }
+                        );
+                    SocketThreads.Configure(listen);
+                });
                 kestrel.Listen(IPAddress.Loopback, 0);
             });
+        connections.CountIn(builder.Services);
         var application = builder.Build();
         application.Run(context =>
         {
@@ -158,6 +199,19 @@ public sealed class HttpConnectionsTests
     /// </summary>
     private sealed class PatientTime : TimeProvider
     {
+        private readonly TaskCompletionSource _manyTimers = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private int _timers;
+
+        /// <summary>Ends after more rounds than an empty drain takes, and fewer than an idle one.</summary>
+        public Task ManyTimers => _manyTimers.Task;
+
         public override long GetTimestamp() => 0;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            if (Interlocked.Increment(ref _timers) == 15)
+                _manyTimers.SetResult();
+            return base.CreateTimer(callback, state, dueTime, period);
+        }
     }
 }
