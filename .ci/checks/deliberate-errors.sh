@@ -1,13 +1,22 @@
 #!/usr/bin/env bash
-# deliberate-errors.sh DIRECTORY: the packages there make no deliberate errors. Each needs the type DeliberateError,
+# deliberate-errors.sh DIRECTORY: the packages there make no deliberate errors. Each needs the name DeliberateError,
 # which only Debug builds have.
 set -euo pipefail
 command -v unzip >/dev/null || { echo "unzip is missing"; exit 77; }
-engine=$(mktemp)
-trap 'rm -f "$engine"' EXIT
+assembly=$(mktemp)
+trap 'rm -f "$assembly"' EXIT
 
-grep -q DeliberateError "$(dirname "${BASH_SOURCE[0]}")/../../src/Engine/bin/Debug/net10.0/GrainDb.Engine.dll"
-for package in "$1"/graindb.[0-9]*.nupkg "$1"/GrainDb.Engine.*.nupkg; do
-    unzip -p "$package" '*/GrainDb.Engine.dll' >"$engine"
-    if grep -q DeliberateError "$engine"; then echo "$package can make deliberate errors"; exit 1; fi
-done
+# check PROJECT PACKAGE...: the Debug build of the project has the name, and its assembly in the packages has not.
+check() {
+    local project=$1 package
+    shift
+    grep -q DeliberateError "$(dirname "${BASH_SOURCE[0]}")/../../src/$project/bin/Debug/net10.0/GrainDb.$project.dll"
+    for package; do
+        unzip -p "$package" "*/GrainDb.$project.dll" >"$assembly"
+        if grep -q DeliberateError "$assembly"; then echo "$package can make deliberate errors"; exit 1; fi
+    done
+}
+
+check Engine "$1"/graindb.[0-9]*.nupkg "$1"/GrainDb.Engine.*.nupkg
+check Client "$1"/graindb.[0-9]*.nupkg "$1"/GrainDb.Client.*.nupkg
+check Server "$1"/GrainDb.Server.*.nupkg

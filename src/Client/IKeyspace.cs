@@ -1,3 +1,5 @@
+using GrainDb.Updates;
+
 namespace GrainDb.Client;
 
 /// <summary>
@@ -41,6 +43,33 @@ public interface IKeyspace<T>
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
     );
+
+    /// <inheritdoc cref="Keyspace{T}.UpdateOrSkipAsync"/>
+    async Task<Entry<T>?> UpdateOrSkipAsync(
+        Key key,
+        Func<Entry<T>?, Update<T>> change,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        // For classes that were written before this member. Only an exception keeps their UpdateAsync from writing.
+        ArgumentNullException.ThrowIfNull(change);
+        var skipped = new OperationCanceledException("The update is skipped.");
+        Entry<T>? last = null;
+        try
+        {
+            return await UpdateAsync(
+                key,
+                found => change(last = found) is { HasValue: true } update ? update.Value : throw skipped,
+                ttl,
+                cancellationToken
+            );
+        }
+        catch (OperationCanceledException thrown) when (thrown == skipped)
+        {
+            return last;
+        }
+    }
 
     /// <inheritdoc cref="Keyspace{T}.DeleteAsync"/>
     Task DeleteAsync(Key key, CancellationToken cancellationToken = default);

@@ -97,7 +97,8 @@ public sealed partial class Keyspace<T>
     public IAsyncEnumerable<Entry<T>?> WatchLeaderAsync(Key key, CancellationToken cancellationToken = default) =>
         new HttpKeyFollower(_transport, Name, key).FollowAsync(cancellationToken).Select(ReadLeader);
 
-    internal Keyspace<T> WithLease(string id) => new(_transport, Name, Format, _session, _level) { LeaseId = id };
+    internal Keyspace<T> WithLease(string id) =>
+        new(_transport, Name, Format, _session, _level) { LeaseId = id, Rules = Rules };
 
     /// <summary>For a write that cannot name a lease. Its key would outlive the lease without a word.</summary>
     internal void RefuseLease(string write)

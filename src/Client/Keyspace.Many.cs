@@ -57,6 +57,7 @@ public sealed partial class Keyspace<T>
                 var (key, blob) = (new Key(row.Key.Bytes.ToArray()), Format.Write(row.Key, row.Value));
                 return (key, blob with { Bytes = blob.Bytes.ToArray() }, key.Bytes.Length + blob.Bytes.Length);
             }),
+            Rules.Length,
             batch =>
             {
                 var request = new TransactionRequest();

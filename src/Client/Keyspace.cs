@@ -4,6 +4,8 @@ using GrainDb.Client.Http;
 using GrainDb.Client.Watching;
 using GrainDb.Client.Wire;
 using GrainDb.Shared;
+using GrainDb.Shared.Unique;
+using GrainDb.Updates;
 
 namespace GrainDb.Client;
 
@@ -49,7 +51,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     public Keyspace<T> In(Session session)
     {
         ArgumentNullException.ThrowIfNull(session);
-        return new(_transport, Name, Format, session, ReadLevel.Session) { LeaseId = LeaseId };
+        return new(_transport, Name, Format, session, ReadLevel.Session) { LeaseId = LeaseId, Rules = Rules };
     }
 
     /// <summary>The same keyspace with another level for its reads.</summary>
@@ -57,7 +59,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     public Keyspace<T> At(ReadLevel level)
     {
         ArgumentNullException.ThrowIfNull(level);
-        return new(_transport, Name, Format, _session, level) { LeaseId = LeaseId };
+        return new(_transport, Name, Format, _session, level) { LeaseId = LeaseId, Rules = Rules };
     }
 
     /// <summary>Reads a key.</summary>
@@ -110,7 +112,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         T value,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => (await PutAsync(key, value, ttl, condition: null, "", cancellationToken))!;
+    ) => (await PutAsync(key, value, ttl, expected: null, cancellationToken))!;
 
     /// <summary>Stores a value if the key does not exist.</summary>
     /// <param name="key">The key.</param>
@@ -123,7 +125,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         T value,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => PutAsync(key, value, ttl, "If-None-Match", "*", cancellationToken);
+    ) => PutAsync(key, value, ttl, UniquePut.Absent, cancellationToken);
 
     /// <summary>Replaces a value if nobody has changed it.</summary>
     /// <param name="key">The key.</param>
@@ -140,7 +142,11 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         string version,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => PutAsync(key, value, ttl, "If-Match", Quote(version), cancellationToken);
+    )
+    {
+        ArgumentException.ThrowIfNullOrEmpty(version);
+        return PutAsync(key, value, ttl, version, cancellationToken);
+    }
 
     /// <summary>
     /// Reads a key at its leader, and stores what a function makes of it, unless somebody has changed it meanwhile.
@@ -164,27 +170,60 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(change);
+        return (await UpdateOrSkipAsync(key, found => new(change(found)), ttl, cancellationToken))!;
+    }
+
+    /// <summary>
+    /// Like <see cref="UpdateAsync"/>, but the function can return <see cref="Update.Skip"/>. Then nothing is written:
+    /// the key keeps its version, or stays absent, and no watch sees a change.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="change">Makes the new value of the entry, which is null if the key does not exist.</param>
+    /// <param name="ttl">A key that this creates disappears after this time; null for never.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The entry that it stored. After a skip the one that the function got, which can be null.</returns>
+    /// <exception cref="GrainDbException">It failed, as <see cref="UpdateAsync"/> can.</exception>
+    /// <exception cref="ValueFormatException">The stored value is no <typeparamref name="T"/>.</exception>
+    public async Task<Entry<T>?> UpdateOrSkipAsync(
+        Key key,
+        Func<Entry<T>?, Update<T>> change,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(change);
         var update = new KeyUpdate(_transport.Time, _transport.Timeout);
         while (true)
         {
-            var found = await At(ReadLevel.Linearizable).ReadAsync(key, cancellationToken);
-            var value = change(found);
+            var read = await At(ReadLevel.Linearizable).FetchAsync(key, "", cancellationToken);
+            var found = ReadEntry(key, read);
+            if (change(found) is not { HasValue: true, Value: var value })
+                return found;
             var lifetime = KeyUpdate.LifetimeOf(found is not null, found?.ExpiresAt, ttl, Ttl.Keep);
-            var call = Write(HttpMethod.Put, key, lifetime, Format.Write(key, value));
-            var answer = await _transport.SendAsync(
-                found is null ? call.With("If-None-Match", "*") : call.With("If-Match", Quote(found.Version)),
+            var row = found is null
+                ? null
+                : new RawRow(new(read.Body, read.MediaType), found.Version, found.ExpiresAt is not null);
+            var (version, digest, mismatch) = await StoreAsync(
+                key,
+                value,
+                lifetime,
+                found?.Version ?? UniquePut.Absent,
+                row,
                 cancellationToken
             );
-            if (!update.Repeats(answer.IsMismatch, out var pause))
+            if (version is not null)
             {
-                var version = answer.Require().Version;
+                if (LeaseId is not null && Rules.Length > 0)
+                    digest ??= await ReadLeaseDigestAsync(key, version, cancellationToken);
                 return new(key, value, version, found is null ? ExpiryOf(version, ttl) : found.ExpiresAt)
                 {
-                    LeaseDigest = answer.LeaseDigest,
+                    LeaseDigest = digest,
                 };
             }
 
-            ClientInstruments.CountRetry("update", Name, answer.Failure!);
+            if (!update.Repeats(isMismatch: true, out var pause))
+                throw new GrainDbException(mismatch!);
+            ClientInstruments.CountRetry("update", Name, mismatch!);
             await _transport.PauseAsync(pause, cancellationToken);
         }
     }
@@ -324,18 +363,16 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         return $"\"{version}\"";
     }
 
-    private async Task<Entry<T>?> GetAsync(Key key, string parameter, CancellationToken cancellationToken)
-    {
-        return ReadEntry(
-            key,
-            await _transport.SendAsync(
-                Read(Call.WithQuery(key.PathBelow("/v1/kv", Name), parameter))
-                    .Named("get", Name)
-                    .Shareable(LeaderOfRead(key)),
-                cancellationToken
-            )
+    private async Task<Entry<T>?> GetAsync(Key key, string parameter, CancellationToken cancellationToken) =>
+        ReadEntry(key, await FetchAsync(key, parameter, cancellationToken));
+
+    private Task<Answer> FetchAsync(Key key, string parameter, CancellationToken cancellationToken) =>
+        _transport.SendAsync(
+            Read(Call.WithQuery(key.PathBelow("/v1/kv", Name), parameter))
+                .Named("get", Name)
+                .Shareable(LeaderOfRead(key)),
+            cancellationToken
         );
-    }
 
     /// <summary>For the other levels the nearest replica will do.</summary>
     private QualifiedKey? LeaderOfRead(Key key) => _level == ReadLevel.Linearizable ? new(Name, key) : null;
@@ -362,16 +399,46 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         Key key,
         T value,
         TimeSpan? ttl,
-        string? condition,
-        string version,
+        string? expected,
+        CancellationToken cancellationToken
+    ) => (await StoreAsync(key, value, ttl, expected, found: null, cancellationToken)).Version;
+
+    /// <summary>
+    /// Every put of one key goes through here. <see cref="UniquePut"/> explains <paramref name="expected"/> and
+    /// <paramref name="found"/>.
+    /// </summary>
+    private Task<PutResult> StoreAsync(
+        Key key,
+        T value,
+        TimeSpan? ttl,
+        string? expected,
+        RawRow? found,
         CancellationToken cancellationToken
     )
     {
-        var call = Write(HttpMethod.Put, key, ttl, Format.Write(key, value));
-        if (condition is not null)
-            call.With(condition, version);
+        var blob = Format.Write(key, value);
+        return ToUniquePut(key, blob) is { } put
+            ? PutUniqueAsync(put with { Expected = expected, Found = found }, blob, ttl, cancellationToken)
+            : SendPutAsync(key, blob, ttl, expected, cancellationToken);
+    }
+
+    private async Task<PutResult> SendPutAsync(
+        Key key,
+        Blob value,
+        TimeSpan? ttl,
+        string? expected,
+        CancellationToken cancellationToken
+    )
+    {
+        var call = Write(HttpMethod.Put, key, ttl, value);
+        if (expected == UniquePut.Absent)
+            call.With("If-None-Match", "*");
+        else if (expected is not null)
+            call.With("If-Match", Quote(expected));
         var answer = await _transport.SendAsync(call, cancellationToken);
-        return condition is not null && answer.IsMismatch ? null : answer.Require().Version;
+        return expected is not null && answer.IsMismatch
+            ? new(Version: null, LeaseDigest: null, answer.Failure)
+            : new(answer.Require().Version, LeaseId is null ? null : answer.LeaseDigest, Mismatch: null);
     }
 
     private Call Write(HttpMethod method, Key key, TimeSpan? ttl, Blob? value) =>
@@ -384,4 +451,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             )
             .Named(value is null ? "delete" : "put", Name)
             .Shareable(new(Name, key));
+
+    /// <summary>A put has either its version, or the failure that says that its condition did not hold.</summary>
+    private readonly record struct PutResult(string? Version, string? LeaseDigest, Failure? Mismatch);
 }

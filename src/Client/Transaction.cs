@@ -1,8 +1,10 @@
 using System.Buffers.Text;
 using System.Collections.Concurrent;
 using GrainDb.Client.Http;
+using GrainDb.Client.Unique;
 using GrainDb.Client.Wire;
 using GrainDb.Shared;
+using GrainDb.Shared.Unique;
 
 namespace GrainDb.Client;
 
@@ -242,28 +244,58 @@ public sealed class Transaction
         CancellationToken cancellationToken
     )
     {
-        var write = _calls.Prepare(() =>
+        var (write, unique) = _calls.Prepare(() =>
         {
             ArgumentNullException.ThrowIfNull(keyspace);
-            return new KeptWrites.Write(new(keyspace.Name, key), encode(), ttl);
+            var value = encode();
+            return (
+                new KeptWrites.Write(new(keyspace.Name, key), value, ttl),
+                value is { } put ? keyspace.ToUniquePut(key, put) : null
+            );
         });
         _session ??= keyspace.Session;
-        await _calls.WriteAsync(keyspace.Name, key.ToBase64(), async () =>
+
+        // A put under a rule reads other keys, and must see all earlier writes of them, awaited or not.
+        await _calls.WriteAsync(keyspace.Name, unique is null ? key.ToBase64() : null, async () =>
         {
-            NoteKey(write.Key, isWritten: true);
-            _claimed.TryRemove(write.Key, out _);
-            await SendKeptAsync(keyspace.Name, key, cancellationToken);
-            if (
-                _link.TakesWrites
-                && !_options.IsReadOnly
-                && !cancellationToken.IsCancellationRequested
-                && !_unsettled.ContainsKey(write.Key)
-                && _kept.TryKeep(write)
-            )
-                _link.NoteUnsentCall();
-            else
-                await SendAsync(write, cancellationToken);
+            if (unique is not null)
+                await ReserveAsync(unique, cancellationToken);
+            await KeepOrSendAsync(write, cancellationToken);
         });
+    }
+
+    private async Task ReserveAsync(UniquePut put, CancellationToken cancellationToken)
+    {
+        var store = new HttpUniqueStore(_transport, cancellationToken);
+        var reservations = await UniqueWrite.ReserveAsync(store, put, async key =>
+        {
+            var name = new QualifiedKey(key.Keyspace, new(key.Bytes));
+            NoteKey(name, isWritten: false);
+            var answer = await FetchAsync(name, cancellationToken);
+            return HttpUniqueStore.ToRow(store.KeyspaceOf(key).ReadEntry(name.Key, answer));
+        });
+        foreach (var (key, owner) in reservations)
+        {
+            var name = new QualifiedKey(key.Keyspace, new(key.Bytes));
+            await KeepOrSendAsync(new(name, HttpUniqueStore.ToBlob(owner!), Ttl: null), cancellationToken);
+        }
+    }
+
+    private async Task KeepOrSendAsync(KeptWrites.Write write, CancellationToken cancellationToken)
+    {
+        NoteKey(write.Key, isWritten: true);
+        _claimed.TryRemove(write.Key, out _);
+        await SendKeptAsync(write.Key.Keyspace, write.Key.Key, cancellationToken);
+        if (
+            _link.TakesWrites
+            && !_options.IsReadOnly
+            && !cancellationToken.IsCancellationRequested
+            && !_unsettled.ContainsKey(write.Key)
+            && _kept.TryKeep(write)
+        )
+            _link.NoteUnsentCall();
+        else
+            await SendAsync(write, cancellationToken);
     }
 
     /// <summary>

@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.Text.Json;
 using GrainDb.Client.Http;
+using GrainDb.Client.Unique;
 using GrainDb.Client.Wire;
+using GrainDb.Shared.Unique;
 
 namespace GrainDb.Client;
 
@@ -15,6 +17,9 @@ public sealed class TransactionRequest
     private readonly List<Action<Utf8JsonWriter>> _reads = [];
     private readonly List<Action<Utf8JsonWriter>> _writes = [];
     private readonly Dictionary<int, LockHandle> _locksByCheck = [];
+
+    /// <summary>The puts and deletions (null), with the unique rules of their keyspace objects.</summary>
+    private readonly List<(RawKey Key, Blob? Value, UniqueRule[] Rules)> _values = [];
     private Session? _firstSession;
     private bool _readsExactly;
 
@@ -23,6 +28,7 @@ public sealed class TransactionRequest
     /// minutes by default, it takes effect once.
     /// Name one if your program may send it again after a crash. By default every call of
     /// <see cref="GrainDbClient.TransactAsync(TransactionRequest, CancellationToken)"/> is another transaction.
+    /// A request with such a key takes no put that a rule of <see cref="Keyspace{T}.WithUnique"/> binds.
     /// </summary>
     public string? IdempotencyKey { get; init; }
 
@@ -122,6 +128,21 @@ public sealed class TransactionRequest
 
     internal TransactionRequest PutBytes<T>(Keyspace<T> keyspace, Key key, Blob blob, TimeSpan? ttl)
     {
+        var name = new RawKey(keyspace.Name, key.Bytes);
+        if (IdempotencyKey is not null && UniqueRule.Covering(keyspace.Rules, name) is { } rule)
+            throw new InvalidOperationException(
+                $"A request with an {nameof(IdempotencyKey)} cannot put {name}, which the unique rule '{rule.Name}' "
+                    + "binds: a repetition would have other checks, and so be another request. Leave the key out, and "
+                    + $"let {nameof(CheckExists)} or {nameof(CheckVersion)} keep a repetition from writing again."
+            );
+        PutWithoutRules(keyspace, key, blob, ttl);
+        _values.Add((name, blob, keyspace.Rules));
+        return this;
+    }
+
+    /// <summary>For a put whose reservations the request has already.</summary>
+    internal TransactionRequest PutWithoutRules<T>(Keyspace<T> keyspace, Key key, Blob blob, TimeSpan? ttl)
+    {
         return Write(keyspace, key, "put", json =>
         {
             json.WriteBase64String("value64"u8, blob.Bytes.Span);
@@ -136,7 +157,12 @@ public sealed class TransactionRequest
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
-    public TransactionRequest Delete<T>(Keyspace<T> keyspace, Key key) => Write(keyspace, key, "delete", _ => { });
+    public TransactionRequest Delete<T>(Keyspace<T> keyspace, Key key)
+    {
+        Write(keyspace, key, "delete", _ => { });
+        _values.Add((new(keyspace.Name, key.Bytes), default(Blob?), []));
+        return this;
+    }
 
     /// <summary>
     /// Adds to a key's integer. A missing key counts as 0. Many clients can do this to one key at once without a
@@ -153,6 +179,11 @@ public sealed class TransactionRequest
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         keyspace.RefuseLease("An increment");
+        if (UniqueRule.Covering(keyspace.Rules, new(keyspace.Name, key.Bytes)) is { } rule)
+            throw new InvalidOperationException(
+                $"An increment of {key.Quoted} cannot obey the unique rule '{rule.Name}', because only the database "
+                    + $"knows the sum. Use {nameof(keyspace.UpdateAsync)}."
+            );
         return Write(keyspace, key, "increment", json =>
         {
             json.WriteNumber("by"u8, by);
@@ -160,13 +191,47 @@ public sealed class TransactionRequest
         });
     }
 
+    /// <summary>Whether the caller made the check at a place. Those of unique rules come after all others.</summary>
+    internal bool HasCheck(int place) => place < _checks.Count;
+
     internal async Task<TransactionResult> SendAsync(Transport transport, CancellationToken cancellationToken)
+    {
+        List<UniquePut> puts = [];
+        foreach (var (key, value, rules) in _values)
+        {
+            if (rules.Length > 0 && UniquePut.Of(rules, key, HttpUniqueStore.ToValue(value!.Value)) is { } put)
+                puts.Add(put);
+        }
+
+        if (puts.Count == 0)
+            return await SendOnceAsync(transport, added: null, cancellationToken);
+
+        var store = new HttpUniqueStore(transport, cancellationToken);
+        var written = _values.ToDictionary(
+            each => each.Key,
+            each => each.Value is { } value ? HttpUniqueStore.ToValue(value) : null
+        );
+        TransactionResult? result = null;
+        await UniqueWrite.RunAsync(store, puts, written, async plan =>
+        {
+            result = await SendOnceAsync(transport, store.ToRequest(plan), cancellationToken);
+            return result.IsCommitted || result.FailedChecks.Count > 0;
+        });
+        return result!;
+    }
+
+    /// <summary>Sends the request, with the checks and writes of another one after its own.</summary>
+    private async Task<TransactionResult> SendOnceAsync(
+        Transport transport,
+        TransactionRequest? added,
+        CancellationToken cancellationToken
+    )
     {
         const string Path = "/v1/transact";
         const string MediaType = "application/json";
         if (IsRepetition && IdempotencyKey is null)
             throw new InvalidOperationException($"{nameof(IsRepetition)} needs an {nameof(IdempotencyKey)}.");
-        var body = ToJson();
+        var body = ToJson(added);
         var session = Session ?? _firstSession;
         var call =
             _writes.Count > 0
@@ -187,15 +252,15 @@ public sealed class TransactionRequest
         return result;
     }
 
-    private ReadOnlyMemory<byte> ToJson()
+    private ReadOnlyMemory<byte> ToJson(TransactionRequest? added)
     {
         var body = new ArrayBufferWriter<byte>();
         using var json = new Utf8JsonWriter(body);
         json.WriteStartObject();
         json.WriteIsolation(Isolation);
-        WriteAll("checks", _checks);
+        WriteAll("checks", added is null ? _checks : [.. _checks, .. added._checks]);
         WriteAll("reads", _reads);
-        WriteAll("writes", _writes);
+        WriteAll("writes", added is null ? _writes : [.. _writes, .. added._writes]);
         json.WriteEndObject();
         json.Flush();
         return body.WrittenMemory;

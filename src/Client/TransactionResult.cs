@@ -12,7 +12,7 @@ public sealed class TransactionResult
     {
         _request = request;
         _document = document;
-        FailedChecks = [.. (document.FailedChecks ?? []).Select(check => check.Index)];
+        FailedChecks = [.. (document.FailedChecks ?? []).Select(check => check.Index).Where(request.HasCheck)];
     }
 
     /// <summary>Whether all checks held and all writes took effect. Else nothing was written.</summary>

@@ -1,4 +1,6 @@
 using GrainDb.Providers.Rows;
+using GrainDb.Providers.Storage;
+using GrainDb.Shared.Unique;
 using Orleans.Storage;
 
 namespace GrainDb.Providers;
@@ -31,4 +33,32 @@ public sealed class GrainDbStorageOptions() : GrainDbProviderOptions("orleans-st
     public bool CheckCopies { get; set; } = true;
 
     internal TimeSpan? GivenRetention { get; private set; }
+
+    internal List<UniqueState> Unique { get; } = [];
+
+    /// <summary>
+    /// Lets the write of a state throw <see cref="DuplicateValueException"/> if another grain of its type has the same
+    /// fields. <b>The rule binds only silos that declare it.</b> If such states exist already, call
+    /// <see cref="IGrainStateQueries.VerifyUniqueAsync"/>. The silo does not start if the state is transactional.
+    /// </summary>
+    /// <typeparam name="TGrain">The grain's interface; or its class, if several have that interface.</typeparam>
+    /// <typeparam name="TState">Type of the state.</typeparam>
+    /// <param name="name">1 to 64 of <c>a-z 0-9 - _ .</c>. All grain types of a keyspace share the names.</param>
+    /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
+    /// <param name="fields">
+    /// What must differ, taken together. A state is not bound if one of them is null. They must depend on nothing but
+    /// the state.
+    /// </param>
+    /// <returns>These options.</returns>
+    public GrainDbStorageOptions AddUnique<TGrain, TState>(
+        string name,
+        string stateName,
+        IReadOnlyList<Func<TState, object?>> fields
+    )
+        where TGrain : IAddressable
+    {
+        UniqueRule.RefuseSecond(Unique.Select(rule => rule.Name), name);
+        Unique.Add(UniqueState.Of<TGrain, TState>(name, stateName, fields));
+        return this;
+    }
 }

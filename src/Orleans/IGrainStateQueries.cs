@@ -35,4 +35,19 @@ public interface IGrainStateQueries
 
     /// <summary>Deletes an index, whether or not it exists.</summary>
     Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Reserves the values of states that were written without a unique rule, and deletes the reservations of values
+    /// that no state has any more. Run it when the rule is new, and after a migration or a recovery. Grains can write
+    /// meanwhile.
+    /// </summary>
+    /// <param name="name">The name that <see cref="GrainDbStorageOptions.AddUnique"/> got.</param>
+    /// <param name="cancellationToken">Ends the call. What it has done stays.</param>
+    /// <returns>
+    /// Each grain whose value another grain owns, with that grain. Change one of each pair, and call this again.
+    /// </returns>
+    Task<IReadOnlyList<(GrainId Grain, GrainId Owner)>> VerifyUniqueAsync(
+        string name,
+        CancellationToken cancellationToken = default
+    ) => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(VerifyUniqueAsync)}.");
 }

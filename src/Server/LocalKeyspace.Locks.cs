@@ -93,7 +93,7 @@ public sealed partial class LocalKeyspace<T>
             );
     }
 
-    private LocalKeyspace<T> WithLease(string id) => new(_node, Name, Format) { LeaseId = id };
+    private LocalKeyspace<T> WithLease(string id) => new(_node, Name, Format) { LeaseId = id, Rules = Rules };
 
     private NodeKeyFollower Follow(string key) => new(_node, Name, KeyText.Encode(key));
 

@@ -50,7 +50,8 @@ public sealed partial class LocalKeyspace<T>
                 var write = new TransactWrite(Name, put, Increment: null) { Lease = LeaseId };
                 return (row.Key, write, put.Key.Length + put.Value.Length);
             }),
-            batch => TransactAsync(new() { Writes = [.. batch.Values] }, cancellationToken),
+            Rules.Length,
+            batch => PutBatchAsync([.. batch.Values], cancellationToken),
             (failure, stored) => (failure as GrainDbException)?.AfterStored(stored),
             cancellationToken
         );
@@ -179,7 +180,7 @@ public sealed partial class LocalKeyspace<T>
         return range.Query with { Limit = KeyLimits.MaxScanLimit, KeysOnly = true };
     }
 
-    private async IAsyncEnumerable<ScanResult> ReadPagesAsync(
+    internal async IAsyncEnumerable<ScanResult> ReadPagesAsync(
         ScanQuery query,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
@@ -202,10 +203,13 @@ public sealed partial class LocalKeyspace<T>
             ? throw new GrainDbException(GoneCursor.Of(failure, Name, continues: query.ResumeKey is not null))
             : page;
 
-    private async Task<TransactResult> TransactAsync(TransactRequest request, CancellationToken cancellationToken)
+    internal async Task<TransactResult> TransactAsync(TransactRequest request, CancellationToken cancellationToken)
     {
         var result = await _node.RunAsync(
-            () => _node.Transactions.TransactAsync(request, _node.Timeout, cancellationToken),
+            () =>
+                request.Idempotency is null
+                    ? _node.Transactions.TransactAsync(request, _node.Timeout, cancellationToken)
+                    : RepeatedTransaction.RunAsync(_node, request, cancellationToken),
             cancellationToken
         );
 

@@ -1,7 +1,10 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Server.Unique;
 using GrainDb.Shared;
+using GrainDb.Shared.Unique;
+using GrainDb.Updates;
 
 namespace GrainDb.Server;
 
@@ -43,7 +46,10 @@ public sealed partial class LocalKeyspace<T>
         T value,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => NodeAccess.Require(await WriteAsync(Format.PutAsReleased(key, value, ttl), cancellationToken)).Version;
+    ) =>
+        NodeAccess
+            .Require(await WriteAsync(Format.PutAsReleased(key, value, ttl), found: null, cancellationToken))
+            .Version;
 
     /// <summary>Like <see cref="PutAsync"/>, but returns null and stores nothing if the key exists.</summary>
     public Task<Timestamp?> TryAddAsync(
@@ -95,11 +101,34 @@ public sealed partial class LocalKeyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(change);
+        return (await UpdateOrSkipAsync(key, found => new(change(found)), ttl, cancellationToken))!;
+    }
+
+    /// <summary>
+    /// Like <see cref="UpdateAsync"/>, but the function can return <see cref="Update.Skip"/>. Then nothing is written:
+    /// the key keeps its version, or stays absent, and no watch sees a change.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="change">Makes the new value of the entry, which is null if the key does not exist.</param>
+    /// <param name="ttl">A key that this creates disappears after this time; null for never.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The entry that it stored. After a skip the one that the function got, which can be null.</returns>
+    /// <exception cref="GrainDbException">It failed, as <see cref="UpdateAsync"/> can.</exception>
+    public async Task<LocalEntry<T>?> UpdateOrSkipAsync(
+        string key,
+        Func<LocalEntry<T>?, Update<T>> change,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(change);
         var update = new KeyUpdate(TimeProvider.System, _node.Timeout);
         while (true)
         {
-            var found = await ReadAsync(key, cancellationToken);
-            var value = change(found);
+            var read = await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken);
+            var found = Format.Read(key, read);
+            if (change(found) is not { HasValue: true, Value: var value })
+                return found;
             var lifetime = KeyUpdate.LifetimeOf(found is not null, found?.ExpiresAt, ttl, Ttl.Keep);
             var write = Format.Put(key, value, lifetime) with
             {
@@ -107,7 +136,11 @@ public sealed partial class LocalKeyspace<T>
                     ? new(ConditionKind.NotExists, Timestamp.Zero)
                     : new(ConditionKind.VersionEquals, found.Version),
             };
-            var result = await WriteAsync(write, cancellationToken);
+            var result = await WriteAsync(
+                write,
+                Rules.Length > 0 ? NodeUniqueStore.ToRow(read) : null,
+                cancellationToken
+            );
             var isMismatch = result.Failure is { Code: ErrorCode.VersionMismatch, Outcome: Outcome.NotApplied };
             if (!update.Repeats(isMismatch, out var pause))
             {
@@ -116,7 +149,10 @@ public sealed partial class LocalKeyspace<T>
                     found?.ExpiresAt is { } kept ? Timestamp.FromTime(kept)
                     : write.TimeToLive is { } time ? version.Add(time)
                     : Timestamp.Zero;
-                return new(key, value, version, expiresAt, result.LeaseDigest);
+                var digest = result.LeaseDigest;
+                if (LeaseId is not null && Rules.Length > 0)
+                    digest ??= await ReadLeaseDigestAsync(key, version, cancellationToken);
+                return new(key, value, version, expiresAt, digest);
             }
 
             await Task.Delay(pause, cancellationToken);
@@ -125,7 +161,7 @@ public sealed partial class LocalKeyspace<T>
 
     /// <summary>Deletes a key, whether or not it exists.</summary>
     public async Task DeleteAsync(string key, CancellationToken cancellationToken = default) =>
-        NodeAccess.Require(await WriteAsync(KeyText.Deletion(key), cancellationToken));
+        NodeAccess.Require(await SendAsync(KeyText.Deletion(key), cancellationToken));
 
     /// <summary>Deletes a key, and returns whether it existed. Of concurrent callers only one gets true.</summary>
     public async Task<bool> DeleteIfExistsAsync(string key, CancellationToken cancellationToken = default) =>
@@ -160,22 +196,23 @@ public sealed partial class LocalKeyspace<T>
         }
     }
 
-    /// <summary>The read for new methods.</summary>
-    /// <exception cref="Interfaces.Values.ValueFormatException">The value has another type.</exception>
-    internal async ValueTask<LocalEntry<T>?> ReadAsync(string key, CancellationToken cancellationToken) =>
-        Format.Read(key, await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken));
-
     private async Task<Timestamp?> TryWriteAsync(
         KeyWrite write,
         WriteCondition condition,
         CancellationToken cancellationToken
     )
     {
-        var result = await WriteAsync(write with { Condition = condition }, cancellationToken);
+        var result = await WriteAsync(write with { Condition = condition }, found: null, cancellationToken);
         return result.Failure is { Code: ErrorCode.VersionMismatch } ? null : NodeAccess.Require(result).Version;
     }
 
-    private Task<WriteResult> WriteAsync(KeyWrite write, CancellationToken cancellationToken)
+    /// <summary>Every put of one key goes through here. <paramref name="found"/> is what the caller has read.</summary>
+    private Task<WriteResult> WriteAsync(KeyWrite write, RawRow? found, CancellationToken cancellationToken) =>
+        ToUniquePut(write) is { } put
+            ? PutUniqueAsync(put with { Found = found }, write, cancellationToken)
+            : SendAsync(write, cancellationToken);
+
+    private Task<WriteResult> SendAsync(KeyWrite write, CancellationToken cancellationToken)
     {
         return _node.RunAsync(async () => NodeAccess.About(await StoreAsync(), Name, write.Key), cancellationToken);
 

@@ -2,7 +2,9 @@ using System.Text;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Server.Unique;
 using GrainDb.Shared;
+using GrainDb.Shared.Unique;
 
 namespace GrainDb.Server;
 
@@ -177,9 +179,11 @@ public sealed class LocalTransaction
             keyspace.Format.Read(key, await FetchAsync(keyspace.Name, key))
         );
 
-    private async Task<ReadResult> FetchAsync(string keyspace, string key)
+    private async Task<ReadResult> FetchAsync(string keyspace, string key) =>
+        await FetchAsync(keyspace, key, KeyText.Encode(key));
+
+    private async Task<ReadResult> FetchAsync(string keyspace, string key, byte[] bytes)
     {
-        var bytes = KeyText.Encode(key);
         _attempts.Note((keyspace, key), isWritten: false);
         var result = await _node.RunAsync(
             () => _node.Transactions.ReadAsync(_id, keyspace, bytes, _node.Timeout, _cancellation),
@@ -199,13 +203,31 @@ public sealed class LocalTransaction
     /// <summary>Every write goes through here. It encodes its value at once, because the value can change.</summary>
     private Task WriteAsync<T>(LocalKeyspace<T> keyspace, string key, Func<KeyWrite> encode)
     {
-        var write = _calls.Prepare(() =>
+        var (write, unique) = _calls.Prepare(() =>
         {
             ArgumentNullException.ThrowIfNull(keyspace);
-            return encode();
+            var encoded = encode();
+            return (encoded, keyspace.ToUniquePut(encoded));
         });
         _attempts.Note((keyspace.Name, key), isWritten: true);
-        return _calls.WriteAsync(keyspace.Name, key, () => SendAsync(keyspace.Name, write));
+
+        // A put under a rule reads other keys, and must see all earlier writes of them, awaited or not.
+        return unique is null
+            ? _calls.WriteAsync(keyspace.Name, key, () => SendAsync(keyspace.Name, write))
+            : _calls.WriteAsync(keyspace.Name, key: null, () => PutUniqueAsync(unique, write));
+    }
+
+    private async Task PutUniqueAsync(UniquePut put, KeyWrite write)
+    {
+        var reservations = await UniqueWrite.ReserveAsync(new NodeUniqueStore(_node, _cancellation), put, async key =>
+            NodeUniqueStore.ToRow(await FetchAsync(key.Keyspace, key.Text, key.Bytes.ToArray()))
+        );
+        await SendAsync(put.Key.Keyspace, write);
+        foreach (var (key, owner) in reservations)
+        {
+            _attempts.Note((key.Keyspace, key.Text), isWritten: true);
+            await SendAsync(key.Keyspace, NodeUniqueStore.ToWrite(key, owner));
+        }
     }
 
     private async Task SendAsync(string keyspace, KeyWrite write)

@@ -1,3 +1,5 @@
+using GrainDb.Shared.Unique;
+
 namespace GrainDb.Shared;
 
 /// <summary>The rows that go into one transaction of a bulk write. The last row of a key wins.</summary>
@@ -17,13 +19,15 @@ internal sealed class RowBatch<TKey, TRow>
     private readonly Dictionary<TKey, TRow> _rows = [];
     private long _bytes;
 
+    private int RowLimit { get; init; } = MaxRows;
+
     /// <summary>How many rows were added, with those that a later one replaced.</summary>
     public int Count { get; private set; }
 
     public IReadOnlyDictionary<TKey, TRow> Rows => _rows;
 
     /// <summary>Whether it must be stored before it takes a row whose key and value have so many bytes.</summary>
-    public bool IsFullFor(int bytes) => Count == MaxRows || (Count > 0 && _bytes + bytes > MaxBytes);
+    public bool IsFullFor(int bytes) => Count == RowLimit || (Count > 0 && _bytes + bytes > MaxBytes);
 
     public void Add(TKey key, TRow row, int bytes)
     {
@@ -34,6 +38,7 @@ internal sealed class RowBatch<TKey, TRow>
 
     /// <summary>The work of <c>PutManyAsync</c>: stores rows in batches, and returns their number.</summary>
     /// <param name="rows">Each with the bytes of its key and value.</param>
+    /// <param name="rules">How many unique rules add their checks to a batch, which must be smaller then.</param>
     /// <param name="store">Writes one batch in a transaction.</param>
     /// <param name="asPartial">
     /// Returns the exception for a failure after so many rows were stored; null if it stays as it is.
@@ -41,12 +46,13 @@ internal sealed class RowBatch<TKey, TRow>
     /// <param name="cancellationToken">Ends the enumeration of the rows.</param>
     public static async Task<long> StoreAllAsync(
         IAsyncEnumerable<(TKey Key, TRow Row, int Bytes)> rows,
+        int rules,
         Func<IReadOnlyDictionary<TKey, TRow>, Task> store,
         Func<Exception, long, Exception?> asPartial,
         CancellationToken cancellationToken
     )
     {
-        var batch = new RowBatch<TKey, TRow>();
+        var batch = new RowBatch<TKey, TRow> { RowLimit = rules == 0 ? MaxRows : UniquePlan.KeysPerRequest(rules) };
         long stored = 0;
         try
         {

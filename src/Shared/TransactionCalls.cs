@@ -18,7 +18,7 @@ internal sealed class TransactionCalls(Func<string, Exception> ended)
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _room = new(MaxRunning);
 
-    /// <summary>The newest call of each key that has not ended. The key null stands for scans.</summary>
+    /// <summary>The newest call of each key that has not ended. The key null stands for all keys.</summary>
     private readonly Dictionary<(string Keyspace, string? Key), Task> _newest = [];
     private int _pending;
     private TaskCompletionSource? _idle;
@@ -58,8 +58,11 @@ internal sealed class TransactionCalls(Func<string, Exception> ended)
         }
     }
 
-    /// <summary>Runs a call that must succeed for the transaction to commit.</summary>
-    public Task WriteAsync(string keyspace, string key, Func<Task> write) =>
+    /// <summary>
+    /// Runs a call that must succeed for the transaction to commit. Without a key it may touch any keys of its
+    /// keyspace, and runs after all earlier calls there and before all later ones.
+    /// </summary>
+    public Task WriteAsync(string keyspace, string? key, Func<Task> write) =>
         Begin(keyspace, key, isWrite: true, async () =>
         {
             await write();

@@ -120,6 +120,9 @@ public sealed class Hosts : IAsyncLifetime
             Build(
                 silo =>
                     add(silo)
+                        .AddGrainDbGrainStorageAsDefault(options =>
+                            options.AddUnique<IMemberGrain, Member>("email", "member", [member => member.Email])
+                        )
                         .AddMemoryGrainStorage("old", options =>
                             options.Configure<Serializer>(
                                 (old, binary) => old.GrainStorageSerializer = new OrleansGrainStorageSerializer(binary)

@@ -140,7 +140,12 @@ public sealed class LostAnswerTests(Hosts hosts) : IDisposable
         var silo = hosts[Way.Network];
         var states = new StateFormat(table, silo.GetRequiredService<IGrainStorageSerializer>());
         return new(
-            new GrainDbGrainStorage(states, new(states, old: null, checksCopies: true, silo), silo),
+            new GrainDbGrainStorage(
+                states,
+                new(states, old: null, checksCopies: true, silo),
+                new(states, [], silo, "Default"),
+                silo
+            ),
             GrainId.Create("slot", "a")
         );
     }

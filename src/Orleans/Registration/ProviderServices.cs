@@ -41,7 +41,13 @@ internal static class ProviderServices
             OptionsOf(host).GrainStorageSerializer
         ));
         Add(host => new StateMigration(Get<StateFormat>(host), OldStorage(host), OptionsOf(host).CheckCopies, host));
-        Add(host => new GrainDbGrainStorage(Get<StateFormat>(host), Get<StateMigration>(host), host));
+        Add(host => new UniqueStates(Get<StateFormat>(host), OptionsOf(host).Unique, host, name));
+        Add(host => new GrainDbGrainStorage(
+            Get<StateFormat>(host),
+            Get<StateMigration>(host),
+            Get<UniqueStates>(host),
+            host
+        ));
         Add<IGrainStorage>(Get<GrainDbGrainStorage>);
         Add<IGrainStateMigration>(Get<StateMigration>);
         Add<IGrainStateHistory>(host => new StateHistory(Get<StateFormat>(host)));

@@ -24,6 +24,8 @@ internal sealed class RowTable
 
     public IRows Database { get; }
 
+    public string Keyspace => _keyspace;
+
     /// <summary>The beginning of all keys of this application.</summary>
     public string Root { get; }
 

@@ -1,4 +1,5 @@
 using GrainDb.Providers.Rows;
+using GrainDb.Shared.Unique;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization.Serializers;
@@ -10,6 +11,7 @@ namespace GrainDb.Providers.Storage;
 internal sealed partial class GrainDbGrainStorage(
     StateFormat states,
     StateMigration migration,
+    UniqueStates unique,
     IServiceProvider services
 ) : IGrainStorage, ICancellableStorage, ILifecycleParticipant<ISiloLifecycle>
 {
@@ -26,11 +28,11 @@ internal sealed partial class GrainDbGrainStorage(
     public IServiceProvider Services => services;
 
     public void Participate(ISiloLifecycle observer) =>
-        observer.Subscribe(
-            nameof(GrainDbGrainStorage),
-            ServiceLifecycleStage.ApplicationServices,
-            states.Table.StartAsync
-        );
+        observer.Subscribe(nameof(GrainDbGrainStorage), ServiceLifecycleStage.ApplicationServices, cancellationToken =>
+        {
+            unique.Start();
+            return states.Table.StartAsync(cancellationToken);
+        });
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
@@ -90,6 +92,7 @@ internal sealed partial class GrainDbGrainStorage(
                         stateName,
                         grainId,
                         outbox is null ? [write] : [write, await outbox(cancellationToken)],
+                        unique.ToUniquePut<T>(write),
                         cancellationToken
                     )
             );
@@ -125,11 +128,12 @@ internal sealed partial class GrainDbGrainStorage(
                 stateName,
                 grainId,
                 [states.Table.Put(key, StateFormat.Cleared, expected)],
+                put: null,
                 cancellationToken
             );
         else
         {
-            await CommitAsync(stateName, grainId, [states.Table.Delete(key, expected)], cancellationToken);
+            await CommitAsync(stateName, grainId, [states.Table.Delete(key, expected)], put: null, cancellationToken);
             grainState.ETag = null;
         }
 
@@ -164,7 +168,7 @@ internal sealed partial class GrainDbGrainStorage(
     {
         try
         {
-            return await CommitAsync(stateName, grain, [write], cancellationToken);
+            return await CommitAsync(stateName, grain, [write], put: null, cancellationToken);
         }
         catch (GrainDbStorageException exception) when (exception.IsTooLarge)
         {
@@ -173,7 +177,7 @@ internal sealed partial class GrainDbGrainStorage(
             if (Subscriptions.Count(state!) > accepted)
                 throw exception.About($"The stream has {accepted} subscribers, and no room for another");
             var smaller = write with { Value = StateFormat.Compress(write.Value!.Value) };
-            return await CommitAsync(stateName, grain, [smaller], cancellationToken);
+            return await CommitAsync(stateName, grain, [smaller], put: null, cancellationToken);
         }
     }
 
@@ -184,13 +188,16 @@ internal sealed partial class GrainDbGrainStorage(
         string stateName,
         GrainId grain,
         RowWrite[] writes,
+        UniquePut? put,
         CancellationToken cancellationToken
     )
     {
         try
         {
-            return await states.Table.CommitAsync(writes, cancellationToken)
-                ?? throw Conflict(stateName, grain, writes[0].Expected);
+            var commit = put is null
+                ? states.Table.CommitAsync(writes, cancellationToken)
+                : unique.CommitAsync(put, writes, cancellationToken);
+            return await commit ?? throw Conflict(stateName, grain, writes[0].Expected);
         }
         catch (GrainDbStorageException exception)
         {

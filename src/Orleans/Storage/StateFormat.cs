@@ -47,6 +47,9 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
 
     public string KeyOf(GrainId grain, string stateName) => $"{table.Root}{RowKey.Of(grain)}/{RowKey.Part(stateName)}";
 
+    /// <summary>The beginning of the keys of all grains of a type.</summary>
+    public string PrefixOf(GrainType type) => $"{table.Root}{RowKey.Part(type.AsSpan())}/";
+
     public Blob Encode<T>(T state) => new(serializer.Serialize(state).ToMemory(), _mediaType);
 
     /// <summary>Reads a value back before it is stored.</summary>

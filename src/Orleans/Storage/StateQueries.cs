@@ -64,6 +64,11 @@ internal sealed class StateQueries(
     public Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>
         states.Table.DeleteIndexAsync(IndexName(name), cancellationToken);
 
+    public Task<IReadOnlyList<(GrainId Grain, GrainId Owner)>> VerifyUniqueAsync(
+        string name,
+        CancellationToken cancellationToken = default
+    ) => services.GetRequiredKeyedService<UniqueStates>(storage).VerifyAsync(name, cancellationToken);
+
     /// <summary>Queries see only JSON, so the states of another serializer need a plain scan.</summary>
     private async Task<FoundPage<StoredState<TState>>> ReadAsync<TState>(
         GrainType type,
@@ -174,20 +179,16 @@ internal sealed class StateQueries(
                     + $"'{first.Storage}'. Query that type, with the IGrainStateQueries that has this storage's key.",
                 nameof(stateName)
             );
-        return new(
-            Encoding.UTF8.GetBytes($"{states.Table.Root}{RowKey.Part(type.AsSpan())}/"),
-            $"/{RowKey.Part(stateName)}"
-        );
+        return new(Encoding.UTF8.GetBytes(states.PrefixOf(type)), $"/{RowKey.Part(stateName)}");
     }
 
-    private GrainType GrainTypeOf<TGrain>() =>
-        typeof(TGrain).IsInterface
-            ? services
-                .GetRequiredService<GrainInterfaceTypeToGrainTypeResolver>()
-                .GetGrainType(
-                    services.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(typeof(TGrain))
-                )
-            : services.GetRequiredService<GrainTypeResolver>().GetGrainType(typeof(TGrain));
+    private GrainType GrainTypeOf<TGrain>() => GrainTypeOf(typeof(TGrain), services);
+
+    public static GrainType GrainTypeOf(Type grain, IServiceProvider host) =>
+        grain.IsInterface
+            ? host.GetRequiredService<GrainInterfaceTypeToGrainTypeResolver>()
+                .GetGrainType(host.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(grain))
+            : host.GetRequiredService<GrainTypeResolver>().GetGrainType(grain);
 
     /// <summary>Applications can share a keyspace.</summary>
     private string IndexName(string name)

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -147,12 +146,11 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
                     .Where(write => !write.IsCheck)
                     .Select(write => new TransactWrite(write.Keyspace, ToChange(write), Increment: null)),
             ],
-            // The key is random, so no other request has it. Checks alone store nothing, and need none.
-            Idempotency = writes.All(write => write.IsCheck)
-                ? null
-                : new(Guid.NewGuid().ToString("N"), RequestHash: 0, Answer: default) { Lifetime = 2 * Node.Timeout },
         };
-        var result = Require(await RunAsync(() => RepeatAsync(request, cancellationToken), cancellationToken));
+        request = RepeatedTransaction.WithKey(Node, request);
+        var result = Require(
+            await RunAsync(() => RepeatedTransaction.RunAsync(Node, request, cancellationToken), cancellationToken)
+        );
         return result.Committed ? result.CommitTimestamp.ToString() : null;
     }
 
@@ -279,44 +277,6 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
         {
             IsTemporary = exception.Failure.Retryable,
         };
-
-    /// <summary>
-    /// After an attempt without an answer, a later refusal or failed check proves that nothing is written only if it is
-    /// final.
-    /// </summary>
-    private async ValueTask<TransactResult> RepeatAsync(TransactRequest request, CancellationToken cancellationToken)
-    {
-        var budget = new TimeBudget(Node.Time, Node.Timeout);
-        TransactResult? unknown = null;
-        for (var round = 0; ; round++)
-        {
-            // An attempt that lies in a paused node must not begin after the range has forgotten its brief key.
-            if (request.Idempotency is { } key)
-                request = request with
-                {
-                    Idempotency = key with { NotAfter = Node.Clock.Now().Add(budget.Left + Node.Clock.MaxOffset) },
-                };
-            var result = await Node.Transactions.TransactAsync(request, budget.Left, cancellationToken);
-            if (result is { Failure: null, Committed: false, IsFinal: false })
-                return unknown ?? result;
-            if (result.Failure is not { Outcome: not Outcome.Applied, IsUndecidable: false } failure)
-                return result;
-            if (failure.Outcome == Outcome.Unknown && request.Idempotency is { } stamp)
-            {
-                unknown = result;
-                request = request with
-                {
-                    Idempotency = stamp with { FollowsUnanswered = true, Lifetime = TimeSpan.Zero },
-                };
-            }
-
-            if (
-                failure is { Outcome: Outcome.NotApplied, Retryable: false, Code: not ErrorCode.UntimelyAttempt }
-                || !await budget.TryPauseAsync(Shared.Backoff.After(round), cancellationToken)
-            )
-                return unknown ?? result;
-        }
-    }
 
     private async Task ChangeAsync(Func<Task> change, CancellationToken cancellationToken) =>
         await RunAsync(

@@ -1,4 +1,5 @@
 using GrainDb.Client.Http;
+using GrainDb.Updates;
 
 namespace GrainDb.Client.Tests;
 
@@ -64,7 +65,84 @@ public sealed class UpdateTests(ClusterFixture fixture)
         Assert.Equal(11, stored.Value);
     }
 
+    [Fact]
+    public async Task A_class_that_was_written_before_the_skip_can_skip()
+    {
+        IKeyspace<long> numbers = new Forwarding(_numbers);
+
+        Assert.Null(await numbers.UpdateOrSkipAsync("skipped", _ => Update.Skip, null, Ending));
+        var stored = await numbers.UpdateOrSkipAsync("skipped", found => found is null ? 7 : Update.Skip, null, Ending);
+
+        Assert.Equal(7, stored!.Value);
+        Assert.Equal(stored, await numbers.UpdateOrSkipAsync("skipped", _ => Update.Skip, null, Ending));
+        Assert.Equal(stored, await _numbers.GetAsync("skipped", Ending));
+    }
+
+    [Fact]
+    public async Task Null_is_a_value_and_no_skip()
+    {
+        var texts = fixture.Client.Keyspace<string?>("default");
+
+        await texts.UpdateOrSkipAsync("nulled", found => found is null ? (string?)null : Update.Skip, null, Ending);
+
+        Assert.True(await texts.ExistsAsync("nulled", Ending));
+    }
+
     private static long Increment(Entry<long>? entry) => (entry?.Value ?? 0) + 1;
+
+    /// <summary>Has only the members of 0.5.0.</summary>
+    private sealed class Forwarding(Keyspace<long> real) : IKeyspace<long>
+    {
+        public string Name => real.Name;
+
+        public Task<Entry<long>> UpdateAsync(
+            Key key,
+            Func<Entry<long>?, long> change,
+            TimeSpan? ttl,
+            CancellationToken cancellationToken
+        ) => real.UpdateAsync(key, change, ttl, cancellationToken);
+
+        public Task<Entry<long>?> GetAsync(Key key, CancellationToken cancellationToken) =>
+            real.GetAsync(key, cancellationToken);
+
+        public Task<IReadOnlyList<Entry<long>?>> GetManyAsync(
+            IReadOnlyList<Key> keys,
+            CancellationToken cancellationToken
+        ) => real.GetManyAsync(keys, cancellationToken);
+
+        public Task<bool> ExistsAsync(Key key, CancellationToken cancellationToken) =>
+            real.ExistsAsync(key, cancellationToken);
+
+        public Task<string> PutAsync(Key key, long value, TimeSpan? ttl, CancellationToken cancellationToken) =>
+            real.PutAsync(key, value, ttl, cancellationToken);
+
+        public Task<string?> TryAddAsync(Key key, long value, TimeSpan? ttl, CancellationToken cancellationToken) =>
+            real.TryAddAsync(key, value, ttl, cancellationToken);
+
+        public Task<string?> TryUpdateAsync(
+            Key key,
+            long value,
+            string version,
+            TimeSpan? ttl,
+            CancellationToken cancellationToken
+        ) => real.TryUpdateAsync(key, value, version, ttl, cancellationToken);
+
+        public Task DeleteAsync(Key key, CancellationToken cancellationToken) =>
+            real.DeleteAsync(key, cancellationToken);
+
+        public Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken) =>
+            real.DeleteIfExistsAsync(key, cancellationToken);
+
+        public Task<bool> TryDeleteAsync(Key key, string version, CancellationToken cancellationToken) =>
+            real.TryDeleteAsync(key, version, cancellationToken);
+
+        public Task<Page<long>> ScanPageAsync(
+            KeyRange range,
+            int limit,
+            string? cursor,
+            CancellationToken cancellationToken
+        ) => real.ScanPageAsync(range, limit, cursor, cancellationToken);
+    }
 
     /// <summary>Breaks the connection of the first put, while somebody else writes.</summary>
     private sealed class FirstPutLost(Func<Task> meanwhile, bool storesRefusals)

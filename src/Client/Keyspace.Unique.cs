@@ -1,0 +1,107 @@
+using GrainDb.Client.Http;
+using GrainDb.Client.Unique;
+using GrainDb.Shared.Unique;
+
+namespace GrainDb.Client;
+
+public sealed partial class Keyspace<T>
+{
+    /// <summary>The rules that all its puts obey.</summary>
+    internal UniqueRule[] Rules { get; private init; } = [];
+
+    /// <summary>
+    /// The same keyspace, whose puts throw <see cref="DuplicateValueException"/> if another key with the prefix has the
+    /// same fields, also in transactions. <b>The rule binds only writers that declare it</b>, so use the returned
+    /// object for every write. If the prefix has values already, call <see cref="VerifyUniqueAsync"/>.
+    /// </summary>
+    /// <param name="name">
+    /// 1 to 64 of <c>a-z 0-9 - _ .</c>, and no other rule's in this keyspace. The rule keeps a key for each value under
+    /// <c>unique/{name}/</c>.
+    /// </param>
+    /// <param name="prefix">The keys that it binds. Each of their values must be a <typeparamref name="T"/>.</param>
+    /// <param name="fields">
+    /// What must differ, taken together. A value is not bound if one of them is null. They must depend on nothing but
+    /// the value.
+    /// </param>
+    public Keyspace<T> WithUnique(string name, Key prefix, IReadOnlyList<Func<T, object?>> fields)
+    {
+        UniqueRule.RefuseSecond(Rules.Select(rule => rule.Name), name);
+        var added = UniqueRule.Of(name, new(Name, prefix.Bytes), fields, (key, value) =>
+            Format.Read(new(key.Bytes), HttpUniqueStore.ToBlob(value))
+        );
+        return new(_transport, Name, Format, _session, _level) { LeaseId = LeaseId, Rules = [.. Rules, added] };
+    }
+
+    /// <summary>
+    /// Reserves the values that were written without the rule, and deletes the reservations of values that no key has
+    /// any more. Run it when the rule is new, and after an import or a recovery. Writers can go on meanwhile.
+    /// </summary>
+    /// <param name="name">The name that <see cref="WithUnique"/> got.</param>
+    /// <param name="cancellationToken">Ends the call. What it has done stays.</param>
+    /// <returns>
+    /// Each key whose value another key owns, with that key. Change or delete one of each pair, and call this again.
+    /// </returns>
+    /// <exception cref="ValueFormatException">A value under the prefix is no <typeparamref name="T"/>.</exception>
+    public async Task<IReadOnlyList<(Key Key, Key Owner)>> VerifyUniqueAsync(
+        string name,
+        CancellationToken cancellationToken = default
+    )
+    {
+        var store = new HttpUniqueStore(_transport, cancellationToken);
+        var duplicates = await new UniqueVerification(store, UniqueRule.Find(Rules, name)).RunAsync();
+        return [.. duplicates.Select(each => (new Key(each.Key.Bytes), new Key(each.Owner.Bytes)))];
+    }
+
+    /// <summary>Returns null if the value needs no reservation.</summary>
+    internal UniquePut? ToUniquePut(Key key, Blob value) =>
+        Rules.Length == 0 ? null : UniquePut.Of(Rules, new(Name, key.Bytes), HttpUniqueStore.ToValue(value));
+
+    private async Task<PutResult> PutUniqueAsync(
+        UniquePut put,
+        Blob value,
+        TimeSpan? ttl,
+        CancellationToken cancellationToken
+    )
+    {
+        var (store, key) = (new HttpUniqueStore(_transport, cancellationToken), new Key(put.Key.Bytes));
+        var result = default(PutResult);
+        return await UniqueWrite.RunAsync(store, put with { IsPlain = LeaseId is null }, CommitAsync)
+            ? result
+            : new(Version: null, LeaseDigest: null, Mismatch());
+
+        async Task<bool> CommitAsync(UniquePlan plan)
+        {
+            if (plan.Writes.Count == 0)
+                result = await SendPutAsync(key, value, ttl, plan.Checks[put.Key], cancellationToken);
+            else
+            {
+                var request = store.ToRequest(plan).PutWithoutRules(this, key, value, ttl);
+                var sent = await request.SendAsync(_transport, cancellationToken);
+                result = new(sent.IsCommitted ? sent.Version : null, LeaseDigest: null, Mismatch: null);
+            }
+
+            return result.Version is not null;
+        }
+
+        Failure Mismatch() =>
+            new(Failure.VersionMismatch, Outcome.NotApplied, "The key has another version.")
+            {
+                Keys = [new(Name, key)],
+            };
+    }
+
+    /// <summary>The answer of a transaction does not have the digest, as that of a put does.</summary>
+    private async Task<string?> ReadLeaseDigestAsync(Key key, string version, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await At(ReadLevel.Linearizable).FetchAsync(key, $"asOf={version}", cancellationToken))
+                .Require()
+                .LeaseDigest;
+        }
+        catch (GrainDbException failed)
+        {
+            throw new GrainDbException(failed.Failure with { Outcome = Outcome.Applied }, failed);
+        }
+    }
+}

@@ -1,0 +1,21 @@
+// In a namespace of its own, because programs import the others beside the client's class of this name.
+namespace GrainDb.Interfaces.Values;
+
+/// <summary>
+/// A write in a silo was refused, because another key has a value that <c>WithUnique</c> declares unique. It had no
+/// effect, and neither had the rest of its transaction. It also reaches the caller of a grain.
+/// </summary>
+/// <param name="name">The name of the rule.</param>
+/// <param name="owner">The key that has the value.</param>
+/// <param name="message">What was wrong, for a person.</param>
+[GenerateSerializer, Alias("graindb.duplicate-value-exception")]
+public sealed class DuplicateValueException(string name, string owner, string message) : Exception(message)
+{
+    /// <summary>The name of the rule, such as <c>email</c>.</summary>
+    [Id(0)]
+    public string Name { get; } = name;
+
+    /// <summary>The key that has the value.</summary>
+    [Id(1)]
+    public string Owner { get; } = owner;
+}

@@ -1,0 +1,68 @@
+using System.Text;
+using GrainDb.Client;
+using GrainDb.Providers.Rows;
+using GrainDb.Shared;
+using GrainDb.Shared.Unique;
+
+namespace GrainDb.Providers.Storage;
+
+/// <summary>The reads and transactions of unique rules, on the rows of a grain storage. No state expires.</summary>
+internal sealed class RowUniqueStore(RowTable table, CancellationToken cancellationToken) : IUniqueStore
+{
+    /// <summary>For the rounds of one write. Each call in them has the time limit of its database.</summary>
+    private static readonly TimeSpan RoundsLimit = TimeSpan.FromSeconds(10);
+
+    /// <summary>The grain of a state's row; the default if the row has only a hash of its key.</summary>
+    public static GrainId GrainOf(RawKey row) =>
+        row.Text.Split('/') is [_, var type, var key, _]
+        && (RowKey.ReadPart(type), RowKey.ReadPart(key)) is ({ } typeBytes, { } keyBytes)
+            ? new(new GrainType(typeBytes), new IdSpan(keyBytes))
+            : default;
+
+    public IEnumerable<RowWrite> ToWrites(UniquePlan plan) =>
+        plan
+            .Checks.Select(check => table.Check(check.Key.Text, check.Value ?? RowVersion.Absent))
+            .Concat(
+                plan.Writes.Select(write =>
+                    write.Value is { } value
+                        ? table.Put(write.Key.Text, new(value.Bytes, value.MediaType))
+                        : table.Delete(write.Key.Text)
+                )
+            );
+
+    public KeyUpdate BeginRounds() => new(TimeProvider.System, RoundsLimit);
+
+    public Task PauseAsync(TimeSpan pause) => Task.Delay(pause, cancellationToken);
+
+    public async Task<IReadOnlyList<RawRow?>> ReadAsync(IReadOnlyList<RawKey> keys)
+    {
+        var texts = keys.Select(key => key.Text).ToList();
+        var rows = await table.GetManyAsync(texts, cancellationToken);
+        return texts.ConvertAll(key =>
+            rows.TryGetValue(key, out var row)
+                ? new RawRow(new(row.Value.Bytes, row.Value.MediaType), row.Version, Expires: false)
+                : null
+        );
+    }
+
+    public IAsyncEnumerable<RawKey> ScanKeysAsync(RawKey prefix) =>
+        table
+            .ScanAsync(prefix.Text, RowKey.EndOf(prefix.Text), cancellationToken)
+            .SelectMany(page => page.Rows)
+            .Select(row => prefix with { Bytes = Encoding.UTF8.GetBytes(row.Key) });
+
+    public async Task<bool> TryCommitAsync(UniquePlan plan) =>
+        await table.CommitAsync([.. ToWrites(plan)], cancellationToken) is not null;
+
+    public string? CodeOf(Exception exception) => (exception as GrainDbStorageException)?.Code;
+
+    public Exception Refusal(string code, string detail, RawKey key) =>
+        new GrainDbStorageException(
+            code,
+            Outcome.NotApplied,
+            ErrorText.Message(detail, code, Outcome.NotApplied, [key])
+        );
+
+    public Exception Duplicate(UniqueRule rule, RawKey owner, string message) =>
+        new DuplicateValueException(rule.Name, GrainOf(owner), message);
+}

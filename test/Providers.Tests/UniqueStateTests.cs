@@ -1,0 +1,183 @@
+using GrainDb.Client;
+using GrainDb.Providers.Tests.Streams;
+using Microsoft.Extensions.Hosting;
+using Orleans.Storage;
+using Orleans.Streams;
+using Xunit;
+
+namespace GrainDb.Providers.Tests;
+
+public interface IMemberGrain : IGrainWithStringKey
+{
+    /// <summary>Returns how many writes this activation has begun.</summary>
+    Task<int> WriteAsync(string? email);
+    Task PublishAsync(string email);
+    Task ReadAsync();
+    Task ClearAsync();
+}
+
+[GenerateSerializer]
+public sealed class Member
+{
+    [Id(0)]
+    public string? Email { get; set; }
+}
+
+public sealed class MemberGrain([PersistentState("member")] IPersistentState<Member> member) : Grain, IMemberGrain
+{
+    private int _writes;
+
+    public async Task<int> WriteAsync(string? email)
+    {
+        _writes++;
+        member.State.Email = email;
+        await member.WriteStateAsync();
+        return _writes;
+    }
+
+    public Task PublishAsync(string email)
+    {
+        member.State.Email = email;
+        var stream = this.GetStreamProvider("events").GetStream<object>("notes", this.GetPrimaryKeyString());
+        return member.WriteStateAndPublishAsync(stream, email);
+    }
+
+    public Task ReadAsync() => member.ReadStateAsync();
+
+    public Task ClearAsync() => member.ClearStateAsync();
+}
+
+/// <summary>The shared silos declare the rule <c>email</c> for <see cref="IMemberGrain"/>.</summary>
+public sealed class UniqueStateTests(Hosts hosts)
+{
+    private readonly string _email = $"{NewName()}@example.org";
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_refused_grain_stays_active_with_its_etag_and_gets_the_value_once_it_is_free(Way way)
+    {
+        var (ada, eve) = (hosts.Grain<IMemberGrain>(way, $"a/%{NewName()}"), hosts.Grain<IMemberGrain>(way));
+        await ada.WriteAsync(_email);
+        await ada.WriteAsync(_email);
+        await eve.WriteAsync(email: null);
+
+        var refusal = await Assert.ThrowsAsync<DuplicateValueException>(() => eve.WriteAsync(_email));
+        await ada.ClearAsync();
+
+        Assert.Equal(("email", ada.GetGrainId()), (refusal.Name, refusal.Owner));
+        Assert.Equal(3, await eve.WriteAsync(_email));
+        await eve.WriteAsync(NewName());
+        await ada.WriteAsync(_email);
+    }
+
+    [Fact]
+    public void The_refusals_of_a_state_and_of_a_silo_reach_a_caller_in_another_process()
+    {
+        var serializer = hosts[Way.OwnNode].GetRequiredService<Orleans.Serialization.Serializer>();
+        var owner = GrainId.Create("member", "ada");
+
+        var state = Assert.IsType<DuplicateValueException>(Send(new DuplicateValueException("email", owner, "taken")));
+        var key = Assert.IsType<Interfaces.Values.DuplicateValueException>(
+            Send(new Interfaces.Values.DuplicateValueException("email", "users/ada", "taken"))
+        );
+
+        Assert.Equal(("email", owner, "taken"), (state.Name, state.Owner, state.Message));
+        Assert.Equal(("email", "users/ada", "taken"), (key.Name, key.Owner, key.Message));
+
+        Exception? Send(Exception exception) =>
+            serializer.Deserialize<Exception>(serializer.SerializeToArray(exception));
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task Of_racing_grains_exactly_one_gets_the_value(Way way)
+    {
+        var failures = await Task.WhenAll(
+            Enumerable
+                .Range(0, 16)
+                .Select(async _ => await Record.ExceptionAsync(() => hosts.Grain<IMemberGrain>(way).WriteAsync(_email)))
+        );
+
+        Assert.Single(failures, failure => failure is null);
+        Assert.Equal(15, failures.OfType<DuplicateValueException>().Count());
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_stale_etag_is_still_a_conflict(Way way)
+    {
+        var grain = hosts.Grain<IMemberGrain>(way);
+        await grain.WriteAsync(_email);
+        var storage = hosts[way].GetRequiredService<IGrainStorage>();
+
+        foreach (var (etag, email) in new[] { (null, _email), ("0000000000000001", _email), ("foreign", NewName()) })
+        {
+            var stale = new GrainState<Member>(new() { Email = email }) { ETag = etag };
+            await Assert.ThrowsAsync<InconsistentStateException>(() =>
+                storage.WriteStateAsync("member", grain.GetGrainId(), stale, Token)
+            );
+        }
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_state_that_publishes_reserves_its_value_and_a_refused_one_sends_no_event(Way way)
+    {
+        var (name, other) = (NewName(), NewName());
+        var (ada, eve) = (hosts.Grain<IMemberGrain>(way), hosts.Grain<IMemberGrain>(way, name));
+        await hosts.Grain<INoteGrain>(way, name).SubscribeAsync("events");
+        await ada.PublishAsync(_email);
+
+        await Assert.ThrowsAsync<DuplicateValueException>(() => eve.PublishAsync(_email));
+        await eve.ReadAsync();
+        await eve.PublishAsync(other);
+
+        Assert.Equal([other], await hosts[way].GetRequiredService<Heard>().TakeAsync(name, 1));
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task Verifying_binds_imported_states_and_deletes_dead_reservations_under_the_service(Way way)
+    {
+        using var db = new GrainDbClient(hosts.Connection);
+        var (rows, gone) = (db.Keyspace("orleans-state"), hosts.Grain<IMemberGrain>(way));
+        var (first, second) = (
+            hosts.Grain<IMemberGrain>(way, $"1{NewName()}"),
+            hosts.Grain<IMemberGrain>(way, $"2{NewName()}")
+        );
+        await gone.WriteAsync($"old{_email}");
+        await gone.ClearAsync();
+        Assert.True(await rows.ExistsAsync(ReservationOf($"old{_email}"), Token));
+        foreach (var grain in new[] { first, second })
+            await rows.PutAsync($"{way}/{grain.GetGrainId()}/member", $$"""{"Email":"{{_email}}"}""", null, Token);
+
+        var duplicates = await hosts[way].GetRequiredService<IGrainStateQueries>().VerifyUniqueAsync("email", Token);
+
+        Assert.Equal([(second.GetGrainId(), first.GetGrainId())], duplicates);
+        Assert.False(await rows.ExistsAsync(ReservationOf($"old{_email}"), Token));
+        Assert.Equal(
+            $"{way}/{first.GetGrainId()}/member",
+            (await rows.GetAsync(ReservationOf(_email), Token))!.Value.Text
+        );
+        await Assert.ThrowsAsync<DuplicateValueException>(() => gone.WriteAsync(_email));
+
+        string ReservationOf(string email) =>
+            $"{way}/unique/values/email/"
+            + Convert.ToHexStringLower(
+                System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(email))
+            );
+    }
+
+    [Theory, OnlyInCi]
+    [InlineData("[TransactionalState]")]
+    [InlineData("Its states are 'member' (Member in 'Default')")]
+    public async Task A_silo_does_not_start_with_a_rule_that_would_bind_nothing(string reason)
+    {
+        using var silo = hosts.BuildBeside(NewName(), silo =>
+            silo.AddGrainDbGrainStorageAsDefault(options =>
+                _ = reason.StartsWith('[')
+                    ? options.AddUnique<IPage, Note>("text", "page", [note => note.Text])
+                    : options.AddUnique<IMemberGrain, Member>("email", "membre", [member => member.Email])
+            )
+        );
+
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => silo.StartAsync(Token));
+
+        Assert.Contains(reason, $"{failure}", StringComparison.Ordinal);
+    }
+}
