@@ -1,5 +1,4 @@
 using GrainDb.Client;
-using GrainDb.Providers.Tests.Streams;
 using Microsoft.Extensions.Hosting;
 using Orleans.Storage;
 using Orleans.Streams;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -13,6 +14,11 @@ internal static class UniqueFields
 {
     /// <summary>No UTF-8 has this byte, so different lists of texts give different bytes.</summary>
     private const byte Separator = 0xff;
+
+    private static readonly SearchValues<byte> Hex = SearchValues.Create("0123456789abcdef"u8);
+
+    public static bool IsDigest(ReadOnlySpan<byte> text) =>
+        text.Length == 2 * SHA256.HashSizeInBytes && !text.ContainsAnyExcept(Hex);
 
     /// <summary>Returns null if a field is null.</summary>
     /// <exception cref="NotSupportedException">A field has a type without a fixed text.</exception>

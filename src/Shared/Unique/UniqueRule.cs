@@ -130,6 +130,10 @@ internal sealed class UniqueRule
 
     public bool Covers(RawKey key) => key.StartsWith(Prefix) && key.Bytes.Span[Prefix.Bytes.Length..].EndsWith(_suffix);
 
+    /// <summary>A program may have had keys of its own under <see cref="Reservations"/>. Those must stay.</summary>
+    public bool IsReservation(RawKey key) =>
+        key.StartsWith(Reservations) && UniqueFields.IsDigest(key.Bytes.Span[Reservations.Bytes.Length..]);
+
     /// <summary>The key that reserves a value; null if the value or one of its fields is null.</summary>
     public RawKey? ReservationOf(RawKey key, RawValue value) =>
         _fieldsOf(key, value) is { } fields && UniqueFields.Digest(Name, fields) is { } digest

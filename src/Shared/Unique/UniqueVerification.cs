@@ -14,8 +14,8 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
     {
         // Only here is it certain that a refusal is about the reservations, and not about their owners.
         await UniquePlan.InScopeAsync(store, [rule], () => store.ScanKeysAsync(rule.Reservations).AnyAsync().AsTask());
-        await foreach (var reservations in store.ScanKeysAsync(rule.Reservations).Chunk(BatchKeys))
-            await CommitAsync(reservations, DeleteDeadAsync);
+        await foreach (var keys in store.ScanKeysAsync(rule.Reservations).Where(rule.IsReservation).Chunk(BatchKeys))
+            await CommitAsync(keys, DeleteDeadAsync);
 
         List<(RawKey, RawKey)> duplicates = [];
         await foreach (var keys in store.ScanKeysAsync(rule.Prefix).Where(rule.Covers).Chunk(BatchKeys))

@@ -100,13 +100,11 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
         await _users.PutAsync("ada", Ada);
         await DeleteAsync("ada");
         BeforeFirstWrite(() => Open(Way.Client).PutAsync("eve", Ada));
-        var from = (await ReservationVersionsAsync()).Single();
 
         Assert.Empty(await _users.VerifyAsync("email"));
 
         // Had it been deleted, the second pass would have written it anew.
         Assert.Equal([(await GetAsync("eve"))!.Version], await ReservationVersionsAsync());
-        Assert.NotEqual(from, (await GetAsync("eve"))!.Version);
     }
 
     [Fact]

@@ -251,6 +251,16 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
     }
 
     [Theory, MemberData(nameof(Ways))]
+    public async Task Verifying_leaves_other_keys_beside_the_reservations_alone(Way way)
+    {
+        await Unbound.Own.PutAsync($"unique/{Unbound.Email}/ada@example.org", Ada, null, Ending);
+
+        await Open(way).VerifyAsync("email");
+
+        Assert.Equal(1, await CountReservationsAsync());
+    }
+
+    [Theory, MemberData(nameof(Ways))]
     public async Task A_put_replaces_a_value_of_another_type_but_takes_nothing_from_one(Way way)
     {
         var users = Open(way);
