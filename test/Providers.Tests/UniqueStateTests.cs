@@ -1,5 +1,4 @@
 using GrainDb.Client;
-using Microsoft.Extensions.Hosting;
 using Orleans.Storage;
 using Orleans.Streams;
 using Xunit;

@@ -98,49 +98,57 @@ public sealed class UpdateTests(ClusterFixture fixture)
         public Task<Entry<long>> UpdateAsync(
             Key key,
             Func<Entry<long>?, long> change,
-            TimeSpan? ttl,
-            CancellationToken cancellationToken
+            TimeSpan? ttl = null,
+            CancellationToken cancellationToken = default
         ) => real.UpdateAsync(key, change, ttl, cancellationToken);
 
-        public Task<Entry<long>?> GetAsync(Key key, CancellationToken cancellationToken) =>
+        public Task<Entry<long>?> GetAsync(Key key, CancellationToken cancellationToken = default) =>
             real.GetAsync(key, cancellationToken);
 
         public Task<IReadOnlyList<Entry<long>?>> GetManyAsync(
             IReadOnlyList<Key> keys,
-            CancellationToken cancellationToken
+            CancellationToken cancellationToken = default
         ) => real.GetManyAsync(keys, cancellationToken);
 
-        public Task<bool> ExistsAsync(Key key, CancellationToken cancellationToken) =>
+        public Task<bool> ExistsAsync(Key key, CancellationToken cancellationToken = default) =>
             real.ExistsAsync(key, cancellationToken);
 
-        public Task<string> PutAsync(Key key, long value, TimeSpan? ttl, CancellationToken cancellationToken) =>
-            real.PutAsync(key, value, ttl, cancellationToken);
+        public Task<string> PutAsync(
+            Key key,
+            long value,
+            TimeSpan? ttl = null,
+            CancellationToken cancellationToken = default
+        ) => real.PutAsync(key, value, ttl, cancellationToken);
 
-        public Task<string?> TryAddAsync(Key key, long value, TimeSpan? ttl, CancellationToken cancellationToken) =>
-            real.TryAddAsync(key, value, ttl, cancellationToken);
+        public Task<string?> TryAddAsync(
+            Key key,
+            long value,
+            TimeSpan? ttl = null,
+            CancellationToken cancellationToken = default
+        ) => real.TryAddAsync(key, value, ttl, cancellationToken);
 
         public Task<string?> TryUpdateAsync(
             Key key,
             long value,
             string version,
-            TimeSpan? ttl,
-            CancellationToken cancellationToken
+            TimeSpan? ttl = null,
+            CancellationToken cancellationToken = default
         ) => real.TryUpdateAsync(key, value, version, ttl, cancellationToken);
 
-        public Task DeleteAsync(Key key, CancellationToken cancellationToken) =>
+        public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) =>
             real.DeleteAsync(key, cancellationToken);
 
-        public Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken) =>
+        public Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken = default) =>
             real.DeleteIfExistsAsync(key, cancellationToken);
 
-        public Task<bool> TryDeleteAsync(Key key, string version, CancellationToken cancellationToken) =>
+        public Task<bool> TryDeleteAsync(Key key, string version, CancellationToken cancellationToken = default) =>
             real.TryDeleteAsync(key, version, cancellationToken);
 
         public Task<Page<long>> ScanPageAsync(
             KeyRange range,
             int limit,
-            string? cursor,
-            CancellationToken cancellationToken
+            string? cursor = null,
+            CancellationToken cancellationToken = default
         ) => real.ScanPageAsync(range, limit, cursor, cancellationToken);
     }
 
