@@ -147,6 +147,9 @@ stop database
 echo "--- the tutorial, after $SECONDS s"
 "$root/.ci/checks/tutorial.sh"
 
+echo "--- the web application, after $SECONDS s"
+"$root/.ci/checks/web-application.sh"
+
 echo "--- streams and event sourcing on the lowest Orleans, after $SECONDS s"
 mkdir "$scratch/bell" && cd "$scratch/bell"
 blocks GrainDb.Orleans bash 'text ~ /^dotnet/' |

@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# Follows docs/web-application.md on other ports, west of Greenwich, and kills the database and the tracker.
+# installed.sh runs this with `graindb` on the path, and with the packages in $ARTIFACTS.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# shellcheck source=.ci/programs.sh
+. "$root/.ci/programs.sh"
+# shellcheck source=.ci/pages.sh
+. "$root/.ci/pages.sh"
+
+page=docs/web-application.md
+export TZ=America/New_York
+take_port
+tracker=localhost:$port
+addresses="s|CLONE/artifacts|\$ARTIFACTS|; s|CLONE|\$root|; s|localhost:5000|$tracker|"
+
+start_tracker() {
+    start tracker tracker/bin/Debug/net10.0/tracker --contentRoot "$scratch/tracker" --urls "http://$tracker" \
+        --ConnectionStrings:graindb "$database;Timeout=60"
+    await tracker 'Now listening'
+}
+
+follow $page 'Create the project'
+dotnet build tracker --no-restore -warnaserror
+start_database graindb
+start_tracker
+follow $page 'Connect at the start'
+follow $page 'Keep an address unique'
+follow $page 'Create and change an issue'
+follow $page 'Write on a condition'
+
+crash tracker
+crash database
+restart_database graindb
+start_tracker
+follow $page 'Filter, sort and page a list'
+follow $page 'Count and group'
+
+# A browser that connects again gets what it has missed, and nothing twice.
+start feed curl -sN "$tracker/feed" -H "Last-Event-ID: $(date -u -d '-20 minutes' +%FT%TZ)"
+await feed '"status":"Closed"'
+await feed 'id: ' 5
+crash feed
+last=$(sed -n 's/^id: //p' feed.log | tail -n 1)
+curl -fsS "$tracker/issues" --json '{"title":"Missed"}' >/dev/null
+start feed curl -sN "$tracker/feed" -H "Last-Event-ID: $last"
+await feed '"title":"Missed"'
+expect "the events after the last id" 1 "$(grep -c '^data: ' feed.log)"
+expect "the feed of yesterday" 410 "$(curl -s -m "$hanging_seconds" -o /dev/null -w '%{http_code}' "$tracker/feed" \
+    -H "Last-Event-ID: $(date -u -d '-1 day' +%FT%TZ)")"
+stop tracker
+stop database
+
+follow $page 'Test it'
+echo "the web application works to its end"
