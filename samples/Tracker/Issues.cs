@@ -1,5 +1,5 @@
 using System.ComponentModel.DataAnnotations;
-using GrainDb.Client;
+using GrainDb.Updates;
 
 namespace GrainDb.Tracker;
 
