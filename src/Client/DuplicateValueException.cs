@@ -12,6 +12,6 @@ public sealed class DuplicateValueException(string name, Key owner, string messa
     /// <summary>The name of the rule, such as <c>email</c>.</summary>
     public string Name { get; } = name;
 
-    /// <summary>The key that has the value.</summary>
+    /// <summary>The key that has the value, or that the same refused write would have given it.</summary>
     public Key Owner { get; } = owner;
 }

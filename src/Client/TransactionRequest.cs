@@ -15,7 +15,7 @@ public sealed class TransactionRequest
 {
     private readonly List<Action<Utf8JsonWriter>> _checks = [];
     private readonly List<Action<Utf8JsonWriter>> _reads = [];
-    private readonly List<Action<Utf8JsonWriter>> _writes = [];
+    private List<Action<Utf8JsonWriter>> _writes = [];
     private readonly Dictionary<int, LockHandle> _locksByCheck = [];
 
     /// <summary>The puts and deletions (null), with the unique rules of their keyspace objects.</summary>
@@ -212,12 +212,30 @@ public sealed class TransactionRequest
             each => each.Value is { } value ? HttpUniqueStore.ToValue(value) : null
         );
         TransactionResult? result = null;
-        await UniqueWrite.RunAsync(store, puts, written, async plan =>
+        try
         {
-            result = await SendOnceAsync(transport, store.ToRequest(plan), cancellationToken);
-            return result.IsCommitted || result.FailedChecks.Count > 0;
-        });
+            await UniqueWrite.RunAsync(store, puts, written, async plan =>
+            {
+                result = await SendOnceAsync(transport, store.ToRequest(plan), cancellationToken);
+                return result.IsCommitted || result.FailedChecks.Count > 0;
+            });
+        }
+        catch (DuplicateValueException) when (_checks.Count > 0)
+        {
+            // The caller's checks come first. A repetition that they guard would else be a duplicate of itself.
+            result = await WithoutWrites().SendOnceAsync(transport, added: null, cancellationToken);
+            if (result.IsCommitted)
+                throw;
+        }
+
         return result!;
+    }
+
+    private TransactionRequest WithoutWrites()
+    {
+        var copy = (TransactionRequest)MemberwiseClone();
+        copy._writes = [];
+        return copy;
     }
 
     /// <summary>Sends the request, with the checks and writes of another one after its own.</summary>

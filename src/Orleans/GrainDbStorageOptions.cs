@@ -37,7 +37,7 @@ public sealed class GrainDbStorageOptions() : GrainDbProviderOptions("orleans-st
     internal List<UniqueState> Unique { get; } = [];
 
     /// <summary>
-    /// Lets the write of a state throw <see cref="DuplicateValueException"/> if another grain of its type has the same
+    /// Lets the write of a state throw <see cref="DuplicateStateException"/> if another grain of its type has the same
     /// fields. <b>The rule binds only silos that declare it.</b> If such states exist already, call
     /// <see cref="IGrainStateQueries.VerifyUniqueAsync"/>. The silo does not start if the state is transactional.
     /// </summary>

@@ -58,7 +58,7 @@ public sealed class UniqueStateTests(Hosts hosts)
         await ada.WriteAsync(_email);
         await eve.WriteAsync(email: null);
 
-        var refusal = await Assert.ThrowsAsync<DuplicateValueException>(() => eve.WriteAsync(_email));
+        var refusal = await Assert.ThrowsAsync<DuplicateStateException>(() => eve.WriteAsync(_email));
         await ada.ClearAsync();
 
         Assert.Equal(("email", ada.GetGrainId()), (refusal.Name, refusal.Owner));
@@ -73,7 +73,7 @@ public sealed class UniqueStateTests(Hosts hosts)
         var serializer = hosts[Way.OwnNode].GetRequiredService<Orleans.Serialization.Serializer>();
         var owner = GrainId.Create("member", "ada");
 
-        var state = Assert.IsType<DuplicateValueException>(Send(new DuplicateValueException("email", owner, "taken")));
+        var state = Assert.IsType<DuplicateStateException>(Send(new DuplicateStateException("email", owner, "taken")));
         var key = Assert.IsType<Interfaces.Values.DuplicateValueException>(
             Send(new Interfaces.Values.DuplicateValueException("email", "users/ada", "taken"))
         );
@@ -95,7 +95,7 @@ public sealed class UniqueStateTests(Hosts hosts)
         );
 
         Assert.Single(failures, failure => failure is null);
-        Assert.Equal(15, failures.OfType<DuplicateValueException>().Count());
+        Assert.Equal(15, failures.OfType<DuplicateStateException>().Count());
     }
 
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
@@ -122,7 +122,7 @@ public sealed class UniqueStateTests(Hosts hosts)
         await hosts.Grain<INoteGrain>(way, name).SubscribeAsync("events");
         await ada.PublishAsync(_email);
 
-        await Assert.ThrowsAsync<DuplicateValueException>(() => eve.PublishAsync(_email));
+        await Assert.ThrowsAsync<DuplicateStateException>(() => eve.PublishAsync(_email));
         await eve.ReadAsync();
         await eve.PublishAsync(other);
 
@@ -152,7 +152,7 @@ public sealed class UniqueStateTests(Hosts hosts)
             $"{way}/{first.GetGrainId()}/member",
             (await rows.GetAsync(ReservationOf(_email), Token))!.Value.Text
         );
-        await Assert.ThrowsAsync<DuplicateValueException>(() => gone.WriteAsync(_email));
+        await Assert.ThrowsAsync<DuplicateStateException>(() => gone.WriteAsync(_email));
 
         string ReservationOf(string email) =>
             $"{way}/unique/values/email/"
@@ -163,16 +163,18 @@ public sealed class UniqueStateTests(Hosts hosts)
 
     [Theory, OnlyInCi]
     [InlineData("[TransactionalState]")]
+    [InlineData("is a journaled grain")]
     [InlineData("Its states are 'member' (Member in 'Default')")]
     public async Task A_silo_does_not_start_with_a_rule_that_would_bind_nothing(string reason)
     {
-        using var silo = hosts.BuildBeside(NewName(), silo =>
-            silo.AddGrainDbGrainStorageAsDefault(options =>
-                _ = reason.StartsWith('[')
-                    ? options.AddUnique<IPage, Note>("text", "page", [note => note.Text])
-                    : options.AddUnique<IMemberGrain, Member>("email", "membre", [member => member.Email])
-            )
-        );
+        using var silo = hosts.BuildBeside(NewName(), silo => silo.AddGrainDbGrainStorageAsDefault(options =>
+                _ = reason[0] switch
+                {
+                    '[' => options.AddUnique<IPage, Note>("text", "page", [note => note.Text]),
+                    'i' => options.AddUnique<Events.ILedger, Note>("text", "state", [note => note.Text]),
+                    _ => options.AddUnique<IMemberGrain, Member>("email", "membre", [member => member.Email]),
+                }
+            ));
 
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => silo.StartAsync(Token));
 

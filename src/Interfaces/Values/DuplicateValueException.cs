@@ -15,7 +15,7 @@ public sealed class DuplicateValueException(string name, string owner, string me
     [Id(0)]
     public string Name { get; } = name;
 
-    /// <summary>The key that has the value.</summary>
+    /// <summary>The key that has the value, or that the same refused write would have given it.</summary>
     [Id(1)]
     public string Owner { get; } = owner;
 }

@@ -64,5 +64,5 @@ internal sealed class RowUniqueStore(RowTable table, CancellationToken cancellat
         );
 
     public Exception Duplicate(UniqueRule rule, RawKey owner, string message) =>
-        new DuplicateValueException(rule.Name, GrainOf(owner), message);
+        new DuplicateStateException(rule.Name, GrainOf(owner), message);
 }

@@ -51,6 +51,10 @@ internal sealed record UniqueState(
         if (!services.GetRequiredService<GrainClassMap>().TryGetGrainClass(type, out var grain))
             return type;
 
+        // Event sourcing is another package of Orleans, so its types are known only by name.
+        if (grain.GetInterface("Orleans.EventSourcing.ILogConsistencyProtocolParticipant") is not null)
+            throw Wrong($"{grain.Name} is a journaled grain, which stores events in place of such a state.");
+
         // A class that makes its states by a factory declares none. Its writes are checked by their type.
         var declared = DeclaredState.AllOf(grain).ToList();
         if (declared.Exists(each => each.Name == StateName && each.IsTransactional))

@@ -95,7 +95,7 @@ internal static class UniqueWrite
         foreach (var value in gained)
         {
             if (!owners.TryAdd(value.Reservation, value.Key))
-                throw Duplicate(store, value, owners[value.Reservation]);
+                throw Duplicate(store, value, owners[value.Reservation], "is given the same in this write");
         }
 
         return gained;
@@ -113,7 +113,7 @@ internal static class UniqueWrite
         foreach (var value in values)
         {
             if (RivalOf(value) is { } rival && UniquePlan.IsAlive(value.Rule, value.Reservation, rival, ValueOf(rival)))
-                throw Duplicate(store, value, rival);
+                throw Duplicate(store, value, rival, "has the same");
             plan.Reserve(value);
         }
 
@@ -124,11 +124,11 @@ internal static class UniqueWrite
     }
 
     /// <summary>The message leaves the value out, because it is often personal and messages go into logs.</summary>
-    private static Exception Duplicate(IUniqueStore store, UniqueValue value, RawKey owner) =>
+    private static Exception Duplicate(IUniqueStore store, UniqueValue value, RawKey owner, string has) =>
         store.Duplicate(
             value.Rule,
             owner,
             $"The unique rule '{value.Rule.Name}' refuses the value of {value.Key}, because "
-                + $"{ErrorText.Quote(owner.Bytes.Span)} has the same."
+                + $"{ErrorText.Quote(owner.Bytes.Span)} {has}."
         );
 }

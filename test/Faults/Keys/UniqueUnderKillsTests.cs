@@ -39,12 +39,16 @@ public sealed class UniqueUnderKillsTests
                 .Range(0, Racers)
                 .Select(racer => TryStoreAsync(db, way: racer, KeyOf($"{round}/{racer}", racer), new("ada"), ttl: null))
                 .ToList();
-            if (round > 0)
+
+            // The last round loses its node when the race is decided, and the others while it is open.
+            var isDecided = victim == cluster.Nodes[^1];
+            if (isDecided)
                 await Task.WhenAny(racers);
             var waiting = racers.Count(racer => !racer.IsCompleted);
             await victim.KillAsync(Ending);
             var refusers = await Task.WhenAll(racers).WaitAsync(Hanging.Limit, Ending);
             Report.Say($"round {round}: {waiting} of {Racers} writers were under way at the kill");
+            Assert.True(isDecided || waiting > 0, "the race was over before the kill");
 
             var owner = Assert.Single(await users.ScanAsync(KeyRange.Prefix(Prefix)).ToListAsync(Ending)).Key;
             var winner = Assert.Single(refusers.Index(), each => each.Item is null).Index;

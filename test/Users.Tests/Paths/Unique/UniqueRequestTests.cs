@@ -124,6 +124,24 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
     }
 
     [Fact]
+    public async Task A_repeated_request_fails_by_its_own_check_and_is_no_duplicate_of_its_first_attempt()
+    {
+        var signUps = _db.Keyspace<long>("default");
+        Task<TransactionResult> SignUpAsync(int signUp, string id) =>
+            _db.TransactAsync(
+                new TransactionRequest()
+                    .CheckExists(signUps, $"sign-ups/{Test}/{signUp}", exists: false)
+                    .Put(signUps, $"sign-ups/{Test}/{signUp}", 1)
+                    .Put(_users.Own, KeyOf(id), Ada),
+                Ending
+            );
+        await SignUpAsync(1, "first");
+
+        Assert.Equal([0], (await SignUpAsync(1, "repeated")).FailedChecks);
+        await Assert.ThrowsAsync<DuplicateValueException>(() => SignUpAsync(2, "other"));
+    }
+
+    [Fact]
     public async Task A_request_keeps_its_own_results_and_can_hand_a_value_over()
     {
         var (users, numbers) = (_users.Own, _db.Keyspace<long>("default"));

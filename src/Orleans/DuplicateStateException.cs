@@ -3,14 +3,14 @@ namespace GrainDb.Providers;
 /// <summary>
 /// The write of a state was refused, because another grain has a value that
 /// <see cref="GrainDbStorageOptions.AddUnique"/> declares unique. Nothing was stored, and the grain stays active. Its
-/// <c>State</c> still has the refused value, so undo the change or read the state again. It also reaches the grain's
-/// caller.
+/// <c>State</c> still has the refused value, so undo the change or read the state again. After a write that also
+/// publishes, only reading it will do. The exception also reaches the grain's caller.
 /// </summary>
 /// <param name="name">The name of the rule.</param>
 /// <param name="owner">The grain that has the value.</param>
 /// <param name="message">What was wrong, for a person.</param>
 [GenerateSerializer, Alias("graindb.duplicate-state-exception")]
-public sealed class DuplicateValueException(string name, GrainId owner, string message) : OrleansException(message)
+public sealed class DuplicateStateException(string name, GrainId owner, string message) : OrleansException(message)
 {
     /// <summary>The name of the rule, such as <c>email</c>.</summary>
     [Id(0)]
