@@ -37,7 +37,14 @@ public sealed class KeyRange
     }
 
     /// <summary>The same keys in the opposite order.</summary>
-    public KeyRange Reversed() => new(_query, _contains) { IsDescending = !IsDescending };
+    public KeyRange Reversed() =>
+        new(_query, _contains) { IsDescending = !IsDescending, LeavesSnapshot = LeavesSnapshot };
+
+    /// <summary>
+    /// The same keys, for pages that people turn: <c>ScanPageAsync</c> continues from a cursor's position in the
+    /// present. So a page shows no deleted key, and the cursor outlasts the retention. Other methods ignore this.
+    /// </summary>
+    public KeyRange WithoutSnapshot() => new(_query, _contains) { IsDescending = IsDescending, LeavesSnapshot = true };
 
     /// <summary>Whether a key is one of these. A fake of <see cref="IKeyspace{T}"/> can filter with it.</summary>
     /// <param name="key">The key.</param>
@@ -47,6 +54,9 @@ public sealed class KeyRange
     /// Whether the program named all keys. An empty prefix does not count, since it can be a mistake.
     /// </summary>
     internal bool IsAll => _query.Length == 0;
+
+    /// <summary>Whether a page that continues a cursor reads the present.</summary>
+    internal bool LeavesSnapshot { get; private init; }
 
     /// <summary>The parameters of the bounds, without the order.</summary>
     internal string Bounds => _query.TrimStart('&');

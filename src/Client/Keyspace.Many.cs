@@ -82,10 +82,13 @@ public sealed partial class Keyspace<T>
     }
 #pragma warning restore RS0026
 
-    /// <summary>Reads one page of keys in their order. All pages show one snapshot.</summary>
+    /// <summary>
+    /// Reads one page of keys in their order. All pages show one snapshot, except with
+    /// <see cref="KeyRange.WithoutSnapshot"/>.
+    /// </summary>
     /// <param name="range">Which keys; the same for all pages.</param>
     /// <param name="limit">Most entries of this page, 1 to 10 000.</param>
-    /// <param name="cursor">The <see cref="Page{T}.Cursor"/> of the previous page; null for the first.</param>
+    /// <param name="cursor">The previous page's <see cref="Page{T}.Cursor"/>; null or empty for the first.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="GrainDbException">
     /// It failed. The code is <c>snapshot_too_old</c> if the cursor is older than the keyspace's retention.
@@ -100,6 +103,8 @@ public sealed partial class Keyspace<T>
     {
         ArgumentNullException.ThrowIfNull(range);
         var query = range.ToQuery(limit) + (Format.IsExact ? "&exact=true" : "");
+        if (range.LeavesSnapshot && !string.IsNullOrEmpty(cursor))
+            query += "&snapshot=false";
         var page = await ReadPageAsync(query, cursor, cancellationToken);
         return new([.. page.Items.Select(row => row.ToEntry(row.ReadKey(), Format))], page.Cursor, page.ReadTimestamp);
     }

@@ -10,11 +10,7 @@ public sealed partial class Keyspace<T>
     /// <summary>Begins a query. It sees only the values that are JSON.</summary>
     /// <param name="prefix">Only keys that begin with this; by default all.</param>
     public Query<T> Query(Key prefix = default) =>
-        new(
-            new(new(prefix.Bytes, Suffix: ""), Format.Shape, (text, cancellationToken) =>
-                QueryAsync(text.ToBody(), row => row.ToEntry(row.ReadKey(), Format), Format.IsExact, cancellationToken)
-            )
-        );
+        new(new(new(prefix.Bytes, Suffix: ""), Format.Shape, ReadMatchesAsync));
 
     /// <summary>Creates an index unless it exists, and waits until it is built, however long that takes.</summary>
     /// <param name="name">1 to 64 of <c>a-z 0-9 - _ .</c>, beginning with a letter.</param>
@@ -90,4 +86,22 @@ public sealed partial class Keyspace<T>
         name is null or "" or "." or ".."
             ? throw new ArgumentException("The name of an index must begin with a letter.", nameof(name))
             : $"/v1/keyspaces/{UrlPath.Segment(Name)}/indexes/{UrlPath.Segment(name)}";
+
+    private async Task<FoundPage<Entry<T>>> ReadMatchesAsync(QueryText text, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await QueryAsync(
+                text.ToBody(),
+                row => row.ToEntry(row.ReadKey(), Format),
+                Format.IsExact,
+                cancellationToken
+            );
+        }
+        catch (GrainDbException refusal)
+            when (RefusalText.Rewrite(refusal.Code, refusal.Detail, text, Format.Shape) is { } detail)
+        {
+            throw new GrainDbException(refusal.Failure with { Detail = detail });
+        }
+    }
 }

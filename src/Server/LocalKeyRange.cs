@@ -24,6 +24,9 @@ public sealed class LocalKeyRange
     /// <summary>A scan takes an empty end for none, and a deletion refuses it.</summary>
     internal bool HasEmptyEnd { get; private init; }
 
+    /// <summary>Whether a page that continues a cursor reads the present.</summary>
+    internal bool LeavesSnapshot { get; private init; }
+
     /// <summary>The keys that begin with a prefix.</summary>
     /// <exception cref="ArgumentException">It is longer than a key.</exception>
     public static LocalKeyRange Prefix(string prefix) => new(KeyText.FirstPage(prefix), isAll: false);
@@ -45,5 +48,15 @@ public sealed class LocalKeyRange
 
     /// <summary>The same keys in the opposite order.</summary>
     public LocalKeyRange Reversed() =>
-        new(Query with { Reverse = !Query.Reverse }, IsAll) { HasEmptyEnd = HasEmptyEnd };
+        new(Query with { Reverse = !Query.Reverse }, IsAll)
+        {
+            HasEmptyEnd = HasEmptyEnd,
+            LeavesSnapshot = LeavesSnapshot,
+        };
+
+    /// <summary>
+    /// The same keys, for pages that people turn: <c>ScanPageAsync</c> continues from a cursor's position in the
+    /// present. So a page shows no deleted key, and the cursor outlasts the retention. Other methods ignore this.
+    /// </summary>
+    public LocalKeyRange WithoutSnapshot() => new(Query, IsAll) { HasEmptyEnd = HasEmptyEnd, LeavesSnapshot = true };
 }

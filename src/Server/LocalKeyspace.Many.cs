@@ -69,10 +69,13 @@ public sealed partial class LocalKeyspace<T>
     }
 #pragma warning restore RS0026
 
-    /// <summary>Reads one page of keys in their order. All pages show one snapshot.</summary>
+    /// <summary>
+    /// Reads one page of keys in their order. All pages show one snapshot, except with
+    /// <see cref="LocalKeyRange.WithoutSnapshot"/>.
+    /// </summary>
     /// <param name="range">Which keys; the same for all pages.</param>
     /// <param name="limit">Most entries of this page, 1 to 10 000.</param>
-    /// <param name="cursor">The <see cref="LocalPage{T}.Cursor"/> of the previous page; null for the first.</param>
+    /// <param name="cursor">The previous page's <see cref="LocalPage{T}.Cursor"/>; null or empty for the first.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="GrainDbException">
     /// It failed. The code is <c>snapshot_too_old</c> if the cursor is older than the keyspace's retention.
@@ -100,8 +103,8 @@ public sealed partial class LocalKeyspace<T>
             throw Invalid($"the limit is {limit}; it must be from 1 to {KeyLimits.MaxScanLimit}");
         var query = range.Query with { Limit = limit };
         var hash = ScanCursor.Hash(Name, query);
-        if (cursor is not null && ScanCursor.Parse(cursor, hash) is var position)
-            query = query with { AsOf = position.ReadTimestamp, ResumeKey = position.ResumeKey };
+        if (!string.IsNullOrEmpty(cursor))
+            query = ScanCursor.Parse(cursor, hash).Continue(query, keepsSnapshot: !range.LeavesSnapshot);
         var page = await ReadPageAsync(query, cancellationToken);
         var next = page.ResumeKey is { } resume ? new ScanCursor(hash, page.ReadTimestamp, resume).Format() : null;
         return (page, next);

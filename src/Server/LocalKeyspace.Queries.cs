@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Shared.Queries;
 
 namespace GrainDb.Server;
@@ -8,11 +9,7 @@ public sealed partial class LocalKeyspace<T>
     /// <summary>Begins a query. It sees only the values that are JSON, and every acknowledged write.</summary>
     /// <param name="prefix">Only keys that begin with this; by default all.</param>
     public LocalQuery<T> Query(string prefix = "") =>
-        new(
-            new(new(KeyText.Encode(prefix), Suffix: ""), Format.Shape, (text, cancellationToken) =>
-                _node.Queries.ReadAsync(Name, text.ToBody(), Format.Read, cancellationToken)
-            )
-        );
+        new(new(new(KeyText.Encode(prefix), Suffix: ""), Format.Shape, ReadMatchesAsync));
 
     /// <summary>Creates an index unless it exists, and waits until it is built, however long that takes.</summary>
     /// <param name="name">1 to 64 of <c>a-z 0-9 - _ .</c>, beginning with a letter.</param>
@@ -37,4 +34,17 @@ public sealed partial class LocalKeyspace<T>
     /// <summary>Deletes an index, whether or not it exists.</summary>
     public Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>
         _node.Queries.DeleteIndexAsync(Name, name, cancellationToken);
+
+    private async Task<FoundPage<LocalEntry<T>>> ReadMatchesAsync(QueryText text, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _node.Queries.ReadAsync(Name, text.ToBody(), Format.Read, cancellationToken);
+        }
+        catch (GrainDbException refusal)
+            when (RefusalText.Rewrite(refusal.Code, refusal.Detail, text, Format.Shape) is { } detail)
+        {
+            throw new GrainDbException(refusal.Failure with { Detail = detail });
+        }
+    }
 }

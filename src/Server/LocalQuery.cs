@@ -21,7 +21,7 @@ public sealed class LocalQuery<T> : IAsyncEnumerable<LocalEntry<T>>
     /// <exception cref="NotSupportedException">The database cannot evaluate it. The message names the part.</exception>
     public LocalQuery<T> Where(Expression<Func<T, bool>> condition) => new(_run.Where(condition));
 
-    /// <summary>Orders by a member, and then by the key. More than 100 000 keys need an index.</summary>
+    /// <summary>Orders by a member, and then by the key. More than 100 000 matches need an index.</summary>
     public LocalQuery<T> OrderBy<TMember>(Expression<Func<T, TMember>> member) =>
         new(_run.OrderBy(member, isDescending: false));
 
@@ -37,9 +37,16 @@ public sealed class LocalQuery<T> : IAsyncEnumerable<LocalEntry<T>>
     public LocalQuery<T> ThenByDescending<TMember>(Expression<Func<T, TMember>> member) =>
         new(_run.ThenBy(member, isDescending: true));
 
+    /// <summary>
+    /// For pages that people turn: <see cref="PageAsync"/> continues from a cursor's position in the present. So a page
+    /// shows nothing that was deleted, and the cursor outlasts the retention. A value that changes its place between
+    /// two pages can be on both, or on neither. Other methods ignore this.
+    /// </summary>
+    public LocalQuery<T> WithoutSnapshot() => new(_run.WithoutSnapshot());
+
     /// <summary>Reads a page. Only the last one has fewer matches than the limit, and it can be empty.</summary>
     /// <param name="limit">1 to 10 000.</param>
-    /// <param name="cursor">That of the previous page of the same query; null for the first.</param>
+    /// <param name="cursor">That of the previous page of the same query; null or empty for the first.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public async Task<LocalPage<T>> PageAsync(
         int limit,
@@ -55,6 +62,12 @@ public sealed class LocalQuery<T> : IAsyncEnumerable<LocalEntry<T>>
         };
     }
 
+    /// <summary>
+    /// Whether there is a match. Give the condition to <see cref="Where"/>: the <c>AnyAsync</c> with a predicate is
+    /// that of async LINQ, which fetches the values to test them.
+    /// </summary>
+    public ValueTask<bool> AnyAsync(CancellationToken cancellationToken = default) => _run.AnyAsync(cancellationToken);
+
     /// <summary>Counts the matches in the database, without fetching them.</summary>
     public Task<long> CountAsync(CancellationToken cancellationToken = default) => _run.CountAsync(cancellationToken);
 
@@ -65,6 +78,30 @@ public sealed class LocalQuery<T> : IAsyncEnumerable<LocalEntry<T>>
         Expression<Func<T, TNumber>> number,
         CancellationToken cancellationToken = default
     ) => _run.SumAsync(number, cancellationToken);
+
+    /// <summary>Averages a number in the database. It leaves out null, and is null if no match is left.</summary>
+    /// <inheritdoc cref="SumAsync" path="/exception"/>
+    public Task<decimal?> AverageAsync<TNumber>(
+        Expression<Func<T, TNumber>> number,
+        CancellationToken cancellationToken = default
+    ) => _run.AverageAsync(number, cancellationToken);
+
+    /// <summary>
+    /// Finds the least value of a member in the database. It leaves out null, and is null if none is left. As for
+    /// <see cref="OrderBy"/>, more than 100 000 matches need an index.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">No match has a value, and the member's type has no null.</exception>
+    public Task<TMember?> MinAsync<TMember>(
+        Expression<Func<T, TMember>> member,
+        CancellationToken cancellationToken = default
+    ) => _run.ExtremeAsync<TMember?>(member, isMax: false, entry => entry.Value, cancellationToken);
+
+    /// <summary>The same as <see cref="MinAsync"/> for the greatest value.</summary>
+    /// <inheritdoc cref="MinAsync" path="/exception"/>
+    public Task<TMember?> MaxAsync<TMember>(
+        Expression<Func<T, TMember>> member,
+        CancellationToken cancellationToken = default
+    ) => _run.ExtremeAsync<TMember?>(member, isMax: true, entry => entry.Value, cancellationToken);
 
     /// <summary>Counts the matches with each value of a member. Null is a key too.</summary>
     /// <exception cref="NotSupportedException">A match has null, and the type of the keys does not.</exception>

@@ -1,4 +1,5 @@
 using System.Net;
+using GrainDb.Engine.Storage;
 using GrainDb.Membership;
 using GrainDb.Providers.Rows;
 using GrainDb.Providers.Storage;
@@ -26,6 +27,9 @@ public enum Way
 /// </summary>
 public sealed class Hosts : IAsyncLifetime
 {
+    /// <summary>Small, so that a test reaches it.</summary>
+    public const int MaxSortedMatches = 300;
+
     private readonly TemporaryDirectory _data = new();
     private readonly Dictionary<Way, RunningHost> _silos = [];
     private readonly int _httpPort = TestPorts.Take();
@@ -93,7 +97,10 @@ public sealed class Hosts : IAsyncLifetime
     {
         Founding.Init(_data.Path, TextWriter.Null, TimeProvider.System);
         await StartAsync(Way.OwnNode, connection: null, silo =>
-            silo.AddGrainDb(node =>
+            silo.ConfigureServices(services =>
+                    services.AddSingleton(new NodeBounds { MaxSortedMatches = MaxSortedMatches })
+                )
+                .AddGrainDb(node =>
                     (node.Node, node.DataDirectory, node.HttpPort, node.Timeout) = (
                         "a",
                         _data.Path,

@@ -39,7 +39,7 @@ internal sealed class AuditApi(IAuditLog log)
     public async Task<Ok<AuditPage>> ListAsync(HttpContext context)
     {
         var query = QueryParameters.Read(context, "cursor", "limit");
-        var cursor = query.Text("cursor");
+        var cursor = query.Cursor();
         if (cursor is not null && (cursor.Length != AuditEntry.IdLength || !cursor.All(char.IsAsciiHexDigitLower)))
             throw BadInput.Request("The cursor is invalid; use the cursor of the previous page.");
         var limit = query.Integer("limit", DefaultLimit, 1, MaxLimit);

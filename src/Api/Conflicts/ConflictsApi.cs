@@ -54,7 +54,7 @@ internal sealed class ConflictsApi(
             && !(caller.Key.Role == Role.Admin && name.StartsWith(KeyspaceName.SystemPrefix, StringComparison.Ordinal))
         )
             caller.Require(name, [], write: false); // admins see what a failover took from system keyspaces
-        var cursor = query.Text(CursorParameter);
+        var cursor = query.Cursor();
         var after = cursor is null || LostWriteAnswers.IsCursor(cursor) ? null : ConflictCursor.Parse(cursor, name);
         var limit = query.Integer(LimitParameter, DefaultLimit, 1, MaxLimit);
         var found = await directory.FindAsync(name, timeout, context.RequestAborted);

@@ -476,7 +476,8 @@ internal static class ErrorTable
             "index_needed",
             400,
             "The order needs an index",
-            "Without one, a query orders up to 100 000 keys. The detail has a definition that fits, if one can."
+            "Without one, a query orders up to 100 000 matches, and must pass all keys within its time limit. "
+                + "The detail has a definition that fits, if one can."
         ),
         NotApplied(
             ErrorCode.IndexNotReady,

@@ -33,7 +33,7 @@ internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null
         request.RefuseExplain();
         var exact = ExactValues.AreAsked(context, request.Query);
         var key = request.RequireKey();
-        var before = request.Query.Text(ScanQueries.CursorParameter) is { } cursor
+        var before = request.Query.Cursor() is { } cursor
             ? HistoryCursor.Parse(cursor, request.Keyspace, key)
             : Timestamp.Zero;
         var query = new HistoryQuery(

@@ -66,7 +66,7 @@ internal sealed class IntervalsApi(
         var caller = Caller.Of(context);
         caller?.Require(request.Keyspace, query);
         var hash = ScanCursor.Hash(request.Keyspace, query);
-        if (request.Query.Text(ScanQueries.CursorParameter) is { } text)
+        if (request.Query.Cursor() is { } text)
         {
             var cursor = ScanCursor.Parse(SealedCursor.Open(caller, text), hash);
             query = query with { AsOf = cursor.ReadTimestamp, ResumeKey = cursor.ResumeKey };
@@ -116,7 +116,7 @@ internal sealed class IntervalsApi(
         // Each step reads the present, so a long deletion does not outlive the retention.
         var hash = ScanCursor.Hash($"delete/{request.Keyspace}", query);
         if (
-            request.Query.Text(ScanQueries.CursorParameter) is { } text
+            request.Query.Cursor() is { } text
             && ScanCursor.Parse(SealedCursor.Open(caller, text), hash).ResumeKey is { Length: > 0 } resume
         )
             query = query with { ResumeKey = resume };

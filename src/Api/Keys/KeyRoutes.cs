@@ -156,6 +156,11 @@ internal static class KeyRoutes
                     + "it has the parameters and answers of getKey."
             )
             .WithScan()
+            .WithQuery(
+                ScanApi.SnapshotParameter,
+                "With false, the page continues from the cursor's position in the present. Not with asOf.",
+                JsonSchemaType.Boolean
+            )
             .WithQuery(KeysApi.AsOfParameter, "A timestamp (16 hex digits) or an RFC 3339 time.")
             .WithReadParameters()
             .WithReadHeaders()

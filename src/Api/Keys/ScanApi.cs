@@ -8,10 +8,13 @@ namespace GrainDb.Api.Keys;
 
 internal sealed class ScanApi(IKeyValueStore store, TimeProvider time)
 {
+    public const string SnapshotParameter = "snapshot";
+
     private static readonly string[] Parameters =
     [
         .. ScanQueries.Parameters,
         KeysApi.AsOfParameter,
+        SnapshotParameter,
         Consistency.Parameter,
         KeyRequest.ExplainParameter,
     ];
@@ -21,15 +24,15 @@ internal sealed class ScanApi(IKeyValueStore store, TimeProvider time)
         var request = KeyRequest.Read(context, write: false, Parameters);
         request.RefuseExplain();
         var query = ScanQueries.Read(request.Query, AsOf.Parse(request.Query.Text(KeysApi.AsOfParameter), time));
+        var keepsSnapshot = request.Query.Flag(SnapshotParameter, otherwise: true);
+        if (!keepsSnapshot && !query.AsOf.IsZero)
+            throw BadInput.Request("snapshot=false reads the present, so it cannot be combined with asOf.");
         var exact = ExactValues.AreAsked(context, request.Query);
         var caller = Caller.Of(context);
         caller?.Require(request.Keyspace, query);
         var hash = ScanCursor.Hash(request.Keyspace, query);
-        if (request.Query.Text(ScanQueries.CursorParameter) is { } text)
-        {
-            var cursor = ScanCursor.Parse(SealedCursor.Open(caller, text), hash);
-            query = query with { AsOf = cursor.ReadTimestamp, ResumeKey = cursor.ResumeKey };
-        }
+        if (request.Query.Cursor() is { } text)
+            query = ScanCursor.Parse(SealedCursor.Open(caller, text), hash).Continue(query, keepsSnapshot);
 
         var result = await store.ScanAsync(
             request.Keyspace,

@@ -76,6 +76,14 @@ internal sealed record ScanCursor(ulong QueryHash, Timestamp ReadTimestamp, byte
             );
     }
 
+    /// <summary>The query of the page that begins here: at the cursor's snapshot, or in the present.</summary>
+    public ScanQuery Continue(ScanQuery query, bool keepsSnapshot) =>
+        query with
+        {
+            AsOf = keepsSnapshot ? ReadTimestamp : Timestamp.Zero,
+            ResumeKey = ResumeKey,
+        };
+
     public bool Equals(ScanCursor? other) =>
         other is not null
         && QueryHash == other.QueryHash

@@ -62,7 +62,7 @@ internal sealed class LeaseDirectoryApi(ILeaseDirectory leases)
     {
         var query = QueryParameters.Read(context, "limit", "cursor");
         var limit = query.Integer("limit", LeasePage.DefaultLimit, 1, LeasePage.MaxLimit);
-        var after = query.Text("cursor");
+        var after = query.Cursor();
         if (after is not null && !LeaseDigest.IsValid(after))
             throw BadInput.Request("cursor must be that of the previous page.");
         var page = await leases.ListAsync(after, limit, TimeoutOf(context), context.RequestAborted);

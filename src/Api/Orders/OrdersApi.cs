@@ -125,7 +125,7 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
                 Definition = Definition,
                 Statuses = statuses,
                 Limit = query.Integer(LimitParameter, KeyLimits.DefaultScanLimit, 1, SagaQuery.MaxLimit),
-                Cursor = query.Text(CursorParameter),
+                Cursor = query.Cursor(),
             },
             KeyRequest.ReadTimeout(context.Request.Headers),
             context.RequestAborted

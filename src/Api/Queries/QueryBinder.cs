@@ -33,12 +33,15 @@ internal static class QueryBinder
             MayUse = index => IsWithinScopes(caller, keyspace, index),
         };
         caller?.Require(keyspace, request.Prefix, write: false);
-        return body.Cursor is null
-            ? request
-            : request with
-            {
-                From = QueryCursor.Parse(SealedCursor.Open(caller, body.Cursor), request),
-            };
+        if (body.Snapshot == false && !request.AsOf.IsZero)
+            throw BadInput.Request("$.snapshot is false, which reads the present, so it cannot be combined with asOf.");
+        if (string.IsNullOrEmpty(body.Cursor))
+            return request;
+        var position = QueryCursor.Parse(SealedCursor.Open(caller, body.Cursor), request);
+        return request with
+        {
+            From = body.Snapshot == false ? position with { ReadTimestamp = Timestamp.Zero } : position,
+        };
     }
 
     public static IndexDefinition BindIndex(string name, byte[] json)

@@ -21,7 +21,7 @@ public sealed record QueryBody
     [Description("At most 64 conditions in 16 levels."), Shapes(typeof(QueryCondition))]
     public JsonElement? Where { get; init; }
 
-    [Description("Up to 8 fields. More than 100000 keys need an index. Without it no order is promised.")]
+    [Description("Up to 8 fields. More than 100000 matches need an index. Without it no order is promised.")]
     [Shapes(typeof(QueryOrder), typeof(QueryOrder[]))]
     public JsonElement? OrderBy { get; init; }
 
@@ -42,6 +42,9 @@ public sealed record QueryBody
 
     [Description("The cursor of the previous page. The query must be the same, except for limit and bounds.")]
     public string? Cursor { get; init; }
+
+    [Description("With false, the page continues from the cursor's position in the present. Not with asOf.")]
+    public bool? Snapshot { get; init; }
 
     [Description("Read the past, without an index: a timestamp (16 hex digits) or an RFC 3339 time.")]
     public string? AsOf { get; init; }

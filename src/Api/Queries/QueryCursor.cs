@@ -63,7 +63,10 @@ internal static class QueryCursor
             throw ScanCursor.Malformed();
         var isOf040 = (body[0] & After040) == 0;
         if (!body[1..9].SequenceEqual(Hash(query, isOf040)))
-            throw BadInput.Request("$.cursor belongs to another query. Repeat all of the first page's but limit.");
+            throw BadInput.Request(
+                "The cursor belongs to another query. Repeat the prefix, conditions and order of the first page, "
+                    + "or start again without a cursor."
+            );
         if ((body[0] & Narrow) != 0)
             throw new GrainDbException(BegunOnNarrowIndex);
         return new(

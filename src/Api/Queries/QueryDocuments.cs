@@ -40,6 +40,9 @@ public sealed record QueryOrder(
     bool? Descending
 )
 {
+    [Description("Up to 2000 strings, each with the number as which it is sorted. Not with as.")]
+    public IReadOnlyDictionary<string, double>? Ranks { get; init; }
+
     public QueryRead? Read { get; init; }
 }
 

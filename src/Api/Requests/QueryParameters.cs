@@ -47,13 +47,19 @@ internal sealed class QueryParameters
     /// <summary>The decoded text; null when the parameter is absent.</summary>
     public string? Text(string name) => Find(name) is { } encoded ? Decode(name, encoded) : null;
 
+    /// <summary>
+    /// Null for the first page of a list. An empty cursor asks for that too, because a form sends its empty fields.
+    /// </summary>
+    public string? Cursor() => Text("cursor") is [_, ..] text ? text : null;
+
     public string Required(string name) =>
         Text(name) is { Length: > 0 } text ? text : throw BadInput.Request($"The query parameter '{name}' is missing.");
 
-    public bool Flag(string name) =>
+    public bool Flag(string name, bool otherwise = false) =>
         Text(name) switch
         {
-            null or "false" => false,
+            null => otherwise,
+            "false" => false,
             "true" => true,
             var other => throw BadInput.Request(
                 $"The query parameter '{name}' is '{Shorten(other)}'; it must be true or false."

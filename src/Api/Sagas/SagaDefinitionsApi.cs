@@ -62,7 +62,7 @@ internal sealed class SagaDefinitionsApi(ISagaStore sagas, ApiOptions options)
     {
         var query = QueryParameters.Read(context, SagaRequest.CursorParameter, SagaRequest.LimitParameter);
         var page = await sagas.ListDefinitionsAsync(
-            query.Text(SagaRequest.CursorParameter),
+            query.Cursor(),
             query.Integer(SagaRequest.LimitParameter, DefaultLimit, 1, SagaQuery.MaxLimit),
             KeyRequest.ReadTimeout(context.Request.Headers),
             context.RequestAborted

@@ -107,7 +107,7 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
                 Region = query.Text("region"),
                 Step = query.Text(SagaRequest.StepParameter),
                 StartedBefore = ReadAge(query) is { } age ? time.GetUtcNow() - age : null,
-                Cursor = query.Text(SagaRequest.CursorParameter),
+                Cursor = query.Cursor(),
                 Limit = query.Integer(SagaRequest.LimitParameter, DefaultLimit, 1, SagaQuery.MaxLimit),
             },
             KeyRequest.ReadTimeout(context.Request.Headers),

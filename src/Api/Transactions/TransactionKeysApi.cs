@@ -42,7 +42,7 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
         // The hash has the transaction's id, because a cursor is only valid in its transaction: others do not see its
         // writes.
         var hash = ScanCursor.Hash($"{request.Transaction}/{request.Keyspace}", query);
-        if (request.Query.Text(ScanQueries.CursorParameter) is { } text)
+        if (request.Query.Cursor() is { } text)
             query = query with { ResumeKey = ScanCursor.Parse(SealedCursor.Open(caller, text), hash).ResumeKey };
 
         var result = await transactions.ScanAsync(

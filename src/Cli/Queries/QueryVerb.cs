@@ -22,7 +22,7 @@ internal sealed class QueryVerb : KeyspaceVerb
     private readonly Option<string[]> _orderBy = new("--order-by")
     {
         HelpName = "FIELD",
-        Description = "A path, or a field as JSON. Can be repeated. More than 100000 keys need an index.",
+        Description = "A path, or a field as JSON. Can be repeated. More than 100000 matches need an index.",
     };
     private readonly Option<string> _sum = OptionTypes.Text("--sum", "FIELD", "Print only the sum of all matches.");
     private readonly Option<string> _groupBy = OptionTypes.Text(

@@ -148,7 +148,7 @@ internal sealed class Call
 
     /// <summary>A cursor can come back from a browser, so it is escaped.</summary>
     public static string WithCursor(string path, string? cursor) =>
-        WithQuery(path, cursor is null ? "" : $"cursor={Uri.EscapeDataString(cursor)}");
+        WithQuery(path, string.IsNullOrEmpty(cursor) ? "" : $"cursor={Uri.EscapeDataString(cursor)}");
 
     public static string WithTimeToLive(string path, TimeSpan? ttl) =>
         WithQuery(path, ttl is { } time ? $"ttl={Ttl.Format(time)}" : "");

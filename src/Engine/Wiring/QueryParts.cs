@@ -21,9 +21,15 @@ internal sealed class QueryParts
         )
         {
             Batch = host.Bounds.IndexBatch,
+            MaxSortedMatches = host.Bounds.MaxSortedMatches,
         };
         var entries = new IndexKeyspaces(control.Catalog, control.Keyspaces, host.Nodes, host.Log<IndexKeyspaces>());
-        Store = new(Context, control.Requests, new(Context, requests.Context));
+        Store = new(
+            Context,
+            control.Requests,
+            new(Context, requests.Context),
+            new(host.Time, host.Log<SortWarnings>())
+        );
         Indexes = new(Context, control.Requests, entries);
         Loops =
         [

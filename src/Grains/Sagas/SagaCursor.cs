@@ -16,7 +16,7 @@ internal readonly record struct SagaCursor(int Part, byte[]? Resume)
     public static bool TryParse(string? text, out SagaCursor cursor)
     {
         cursor = default;
-        if (text is null)
+        if (string.IsNullOrEmpty(text))
             return true;
         var dot = text.IndexOf('.', StringComparison.Ordinal);
         if (

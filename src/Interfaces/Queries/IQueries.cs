@@ -50,7 +50,7 @@ internal sealed record QueryRequest(string Keyspace)
 }
 
 /// <summary>Where the next page begins.</summary>
-/// <param name="ReadTimestamp">The snapshot of all pages.</param>
+/// <param name="ReadTimestamp">The snapshot of all pages; zero to continue in the present.</param>
 /// <param name="ResumeKey">A routing key, or a position in the index or the order.</param>
 /// <param name="Index">The id of the index's entries; empty if the query scans.</param>
 /// <param name="EntriesAt">When the entries were those of the snapshot.</param>

@@ -19,6 +19,12 @@ internal static class QueryLimits
     /// <summary>A page ends after so many keys, however few of them match.</summary>
     public const int MaxExaminedKeys = 100_000;
 
+    /// <summary>Each page of an order that no index has passes all its matches.</summary>
+    public const int MaxSortedMatches = 100_000;
+
+    /// <summary>The names in the <c>ranks</c> of one field. C# gives up to three for a value of an enum.</summary>
+    public const int MaxRanks = 2_000;
+
     /// <summary>The operand of <c>contains</c>. A search can compare it at every byte of a value.</summary>
     public const int MaxSearchedBytes = 1024;
 

@@ -123,8 +123,16 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
         string prefix,
         int limit,
         string? cursor,
+        bool leavesSnapshot,
         CancellationToken cancellationToken
-    ) => ScanPageAsync(keyspace, KeyRange.Prefix(prefix), limit, cursor, cancellationToken);
+    ) =>
+        ScanPageAsync(
+            keyspace,
+            leavesSnapshot ? KeyRange.Prefix(prefix).WithoutSnapshot() : KeyRange.Prefix(prefix),
+            limit,
+            cursor,
+            cancellationToken
+        );
 
     public async Task<RowPage> QueryAsync(string keyspace, byte[] query, CancellationToken cancellationToken)
     {

@@ -52,6 +52,7 @@ internal interface IRows
         string prefix,
         int limit,
         string? cursor,
+        bool leavesSnapshot,
         CancellationToken cancellationToken
     );
 

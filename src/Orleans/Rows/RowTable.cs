@@ -116,11 +116,12 @@ internal sealed class RowTable
         string prefix,
         int limit,
         string? cursor,
+        bool leavesSnapshot,
         CancellationToken cancellationToken
     )
     {
         await PrepareAsync(cancellationToken);
-        return await Database.ScanPageAsync(_keyspace, prefix, limit, cursor, cancellationToken);
+        return await Database.ScanPageAsync(_keyspace, prefix, limit, cursor, leavesSnapshot, cancellationToken);
     }
 
     public async Task<RowPage> QueryAsync(byte[] query, CancellationToken cancellationToken)

@@ -24,13 +24,37 @@ internal sealed class StateQueries(
         where TGrain : IAddressable
     {
         var type = GrainTypeOf<TGrain>();
-        return new(new(KeysOf<TState>(type, stateName), ShapeOf<TState>(), async (text, cancellationToken) =>
+        return new(new(KeysOf<TState>(type, stateName), ShapeOf<TState>(), ReadMatchesAsync));
+
+        async Task<FoundPage<StoredState<TState>>> ReadMatchesAsync(QueryText text, CancellationToken cancellationToken)
+        {
+            try
             {
                 var page = await ReadAsync<TState>(type, text, cancellationToken);
                 if (text.Cursor is null && page is { Items: [], Examined: 0, Index: null })
                     await RefuseMisspeltAsync<TState>(type, stateName, cancellationToken);
                 return page;
-            }));
+            }
+            catch (GrainDbStorageException refusal) when (Rewrite(refusal, text) is { } message)
+            {
+                throw new GrainDbStorageException(refusal.Code, refusal.Outcome, message);
+            }
+        }
+
+        string? Rewrite(GrainDbStorageException refusal, QueryText text) =>
+            RefusalText.Rewrite(
+                refusal.Code,
+                refusal.Message,
+                text,
+                ShapeOf<TState>(),
+                $"CreateIndexAsync<{NameOf(typeof(TGrain))}, {NameOf(typeof(TState))}>",
+                RefusalText.Quote(stateName)
+            );
+
+        static string NameOf(Type named) =>
+            named.IsGenericType
+                ? $"{named.Name.Split('`')[0]}<{string.Join(", ", named.GenericTypeArguments.Select(NameOf))}>"
+                : named.Name;
     }
 
     public Task CreateIndexAsync<TGrain, TState>(
@@ -80,7 +104,13 @@ internal sealed class StateQueries(
         var page = await (
             states.IsJson
                 ? states.Table.QueryAsync(text.ToBody(), cancellationToken)
-                : states.Table.ScanPageAsync(prefix, text.Limit!.Value, text.Cursor, cancellationToken)
+                : states.Table.ScanPageAsync(
+                    prefix,
+                    text.Limit!.Value,
+                    text.Cursor,
+                    text.LeavesSnapshot,
+                    cancellationToken
+                )
         );
         var rows = page
             .Rows.Where(row => row.Key.AsSpan(prefix.Length).EndsWith(text.Suffix) && StateFormat.IsState(row.Value))

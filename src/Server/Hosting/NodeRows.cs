@@ -202,14 +202,16 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
         string prefix,
         int limit,
         string? cursor,
+        bool leavesSnapshot,
         CancellationToken cancellationToken
     ) =>
         RunAsync(
             async () =>
             {
+                var range = LocalKeyRange.Prefix(prefix);
                 var (page, next) = await new LocalDatabase(Node)
                     .Keyspace(keyspace)
-                    .ScanRowsAsync(LocalKeyRange.Prefix(prefix), limit, cursor, cancellationToken);
+                    .ScanRowsAsync(leavesSnapshot ? range.WithoutSnapshot() : range, limit, cursor, cancellationToken);
                 return new RowPage([.. page.Items.Select(ToRow)], page.ReadTimestamp.ToString()) { Cursor = next };
             },
             cancellationToken

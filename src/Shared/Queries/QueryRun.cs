@@ -18,28 +18,75 @@ internal sealed class QueryRun<TItem>(
     private const int PageSize = 1000;
 
     public QueryRun<TItem> Where(LambdaExpression condition) =>
-        new(text.And(QueryTranslator.ToCondition(condition, shape)), shape, read);
+        new(
+            text.And(QueryTranslator.ToCondition(condition, shape)) with
+            {
+                WhereLambdas = [.. text.WhereLambdas, condition],
+            },
+            shape,
+            read
+        );
 
     public QueryRun<TItem> OrderBy(LambdaExpression member, bool isDescending) =>
-        Order(text with { Order = [] }, member, isDescending);
+        Order(text with { Order = [], OrderLambdas = [] }, member, isDescending);
 
     public QueryRun<TItem> ThenBy(LambdaExpression member, bool isDescending) =>
         text.Order is []
             ? throw new InvalidOperationException("ThenBy needs OrderBy or OrderByDescending before it.")
             : Order(text, member, isDescending);
 
-    /// <summary>The database ends a page early when it has examined many keys, so this can take several.</summary>
+    public QueryRun<TItem> WithoutSnapshot() => new(text with { LeavesSnapshot = true }, shape, read);
+
+    /// <summary>
+    /// The database ends a page early when it has examined many keys, so this can take several. They always share a
+    /// snapshot, or a key that moves meanwhile could be listed twice.
+    /// </summary>
     public async Task<FoundPage<TItem>> PageAsync(int limit, string? cursor, CancellationToken cancellationToken)
     {
         var (items, examined) = (new List<TItem>(), 0L);
+        var next = text with { Cursor = cursor is "" ? null : cursor };
         while (true)
         {
-            var page = await read(text with { Limit = limit - items.Count, Cursor = cursor }, cancellationToken);
+            var page = await read(next with { Limit = limit - items.Count }, cancellationToken);
             items.AddRange(page.Items);
-            (cursor, examined) = (page.Cursor, examined + page.Examined);
-            if (cursor is null || items.Count >= limit)
+            examined += page.Examined;
+            if (page.Cursor is null || items.Count >= limit)
                 return page with { Items = items, Examined = examined };
+            next = next with { Cursor = page.Cursor, LeavesSnapshot = false };
         }
+    }
+
+    /// <summary>An order would only cost time, or need an index.</summary>
+    public async ValueTask<bool> AnyAsync(CancellationToken cancellationToken) =>
+        await new QueryRun<TItem>(text with { Order = [] }, shape, read).FirstOrDefaultAsync(cancellationToken)
+            is not null;
+
+    /// <summary>The least or the greatest value of a member. It is read from the first match of that order.</summary>
+    public async Task<TMember> ExtremeAsync<TMember>(
+        LambdaExpression member,
+        bool isMax,
+        Func<TItem, object?> valueOf,
+        CancellationToken cancellationToken
+    )
+    {
+        var found = new List<TMember>();
+        foreach (var kind in Extremes.KindsOf(StoredPlaces.KeyOf(member, shape)))
+        {
+            var ordered = new QueryRun<TItem>(text.And(kind), shape, read).OrderBy(member, isDescending: isMax);
+            if (await ordered.FirstOrDefaultAsync(cancellationToken) is { } item)
+                found.Add(Extremes.Read<TMember>(member, valueOf(item)));
+        }
+
+        return Extremes.Choose(found, isMax, member);
+    }
+
+    /// <summary>One query gives both the sum and the count, so they are of one snapshot.</summary>
+    public async Task<decimal?> AverageAsync(LambdaExpression number, CancellationToken cancellationToken)
+    {
+        var isNotNull = StoredPlaces.SumOf(number, shape);
+        isNotNull["ne"] = null;
+        var groups = await AddPagesAsync(Summing(number).And(isNotNull), cancellationToken);
+        return groups.Sum(group => group.Count) is > 0 and var count ? SumOf(groups, number) / count : null;
     }
 
     public async Task<TItem?> FirstOrDefaultAsync(CancellationToken cancellationToken) =>
@@ -121,7 +168,14 @@ internal sealed class QueryRun<TItem>(
         };
 
     private QueryRun<TItem> Order(QueryText before, LambdaExpression member, bool isDescending) =>
-        new(before.ThenBy(StoredPlaces.KeyOf(member, shape).RequireOrder().ToField(), isDescending), shape, read);
+        new(
+            before.ThenBy(OrderFields.Of(StoredPlaces.KeyOf(member, shape)), isDescending) with
+            {
+                OrderLambdas = [.. before.OrderLambdas, member],
+            },
+            shape,
+            read
+        );
 
     private QueryText Summing(LambdaExpression number) =>
         text with
@@ -160,7 +214,7 @@ internal sealed class QueryRun<TItem>(
         {
             var page = await read(next with { Limit = Math.Min(next.Limit ?? PageSize, PageSize) }, cancellationToken);
             yield return page;
-            next = next with { Cursor = page.Cursor };
+            next = next with { Cursor = page.Cursor, LeavesSnapshot = false };
         } while (next.Cursor is not null);
     }
 }

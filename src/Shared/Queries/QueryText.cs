@@ -23,6 +23,15 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
 
     public string? Cursor { get; init; }
 
+    /// <summary>Whether the cursor is continued in the present.</summary>
+    public bool LeavesSnapshot { get; init; }
+
+    /// <summary>The lambdas behind <see cref="Where"/>, for <see cref="RefusalText"/>.</summary>
+    public LambdaExpression[] WhereLambdas { get; init; } = [];
+
+    /// <summary>The same for each field of <see cref="Order"/>.</summary>
+    public LambdaExpression[] OrderLambdas { get; init; } = [];
+
     public string? AsOf { get; init; }
 
     public bool KeysOnly { get; init; }
@@ -57,6 +66,7 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
             ("sum", Sum is null ? null : JsonNode.Parse(Sum)),
             ("limit", Limit),
             ("cursor", Cursor),
+            ("snapshot", LeavesSnapshot && Cursor is not null ? false : null),
             ("asOf", AsOf),
             ("keysOnly", KeysOnly),
             ("count", CountOnly)

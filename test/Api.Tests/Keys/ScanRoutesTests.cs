@@ -44,6 +44,7 @@ public sealed class ScanRoutesTests : IAsyncLifetime
     [InlineData("?end=a/2", "a/1")]
     [InlineData("?start=&end=", "a/1 a/2 a/3 b/1 c")]
     [InlineData("?prefix=a/&reverse=true", "a/3 a/2 a/1")]
+    [InlineData("?prefix=a/&cursor=", "a/1 a/2 a/3")]
     [InlineData("?prefix=none", "")]
     [InlineData("?prefix64=_w", "")]
     public async Task Bounds(string query, string keys) =>
@@ -102,7 +103,8 @@ public sealed class ScanRoutesTests : IAsyncLifetime
                 $"?prefix=a/&reverse=true&cursor={cursor}",
                 $"?prefix=a/&keysOnly=true&cursor={cursor}",
                 "?cursor=abc",
-                "?cursor=",
+                "?snapshot=no",
+                "?snapshot=false&asOf=2020-01-01T00:00:00Z",
             }
         )
             await Problems.AssertIsAsync(

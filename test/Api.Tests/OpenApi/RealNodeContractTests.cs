@@ -157,6 +157,10 @@ public sealed class RealNodeContractTests : IDisposable
         await SendAsync("POST /v1/query/s", """{"groupBy":{"path":"$.x"},"sum":{"path":"$.n","read":{"refs":true}}}""");
         await SendAsync("POST /v1/query/s", """{"sum":{"path":"$.n"},"where":{"path":"$","any":{"and":[]}}}""");
         await SendAsync("POST /v1/query/s", """{"orderBy":[{"path":"$.x","as":"caseless"},{"path":"$.n"}]}""");
+        await SendAsync(
+            "POST /v1/query/s",
+            """{"orderBy":{"path":"$.x","ranks":{"a":0}},"cursor":"","snapshot":false}"""
+        );
         await SendAsync("GET /v1/keyspaces/s/indexes");
         await SendAsync("GET /v1/keyspaces/s/indexes/i");
         await SendAsync("DELETE /v1/keyspaces/s/indexes/i");

@@ -95,8 +95,9 @@ internal sealed class FaultyRows(IRows real) : IOwnNodeRows
         string prefix,
         int limit,
         string? cursor,
+        bool leavesSnapshot,
         CancellationToken cancellationToken
-    ) => real.ScanPageAsync(keyspace, prefix, limit, cursor, cancellationToken);
+    ) => real.ScanPageAsync(keyspace, prefix, limit, cursor, leavesSnapshot, cancellationToken);
 
     public Task<RowPage> QueryAsync(string keyspace, byte[] query, CancellationToken cancellationToken) =>
         real.QueryAsync(keyspace, query, cancellationToken);

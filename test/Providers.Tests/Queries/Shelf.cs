@@ -57,7 +57,7 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
     private LocalKeyspace<T> Local => LocalOf<T>();
 
     /// <summary>The three classes of queries have the same methods, but no common interface.</summary>
-    private dynamic Query =>
+    public dynamic Query =>
         HasGrains ? States.Query<INoteGrain, T>(State)
         : form == Form.Reflected ? Remote.Query(_name)
         : Local.Query(_name);

@@ -70,6 +70,39 @@ public sealed class QueriesAtOldNodesTests(Hosts hosts)
         Assert.True(await shelf.CheckAsync(p => !p.IsPaid));
     }
 
+    [LongFact]
+    public async Task The_new_operators_are_answered_and_what_an_old_node_lacks_is_refused_by_name()
+    {
+        await using var node = await ReleasedNode.StartAsync();
+        using var client = new GrainDbClient(node.Connection);
+        var orders = client.Keyspace<Purchase>("default");
+        foreach (var total in Enumerable.Range(1, 4))
+            await orders.PutAsync($"o/{total}", new() { Total = total }, cancellationToken: Token);
+        var query = orders.Query("o/");
+
+        Assert.Equal(
+            (true, 1, 4, 2.5m),
+            (
+                await query.AnyAsync(Token),
+                await query.MinAsync(p => p.Total, Token),
+                await query.MaxAsync(p => p.Total, Token),
+                await query.AverageAsync(p => p.Total, Token)
+            )
+        );
+        var cursor = (await query.WithoutSnapshot().PageAsync(1, "", Token)).Cursor;
+        await RefusedAsync("WithoutSnapshot", () => query.WithoutSnapshot().PageAsync(1, cursor, Token));
+        await RefusedAsync("An order by the names of an enum", () =>
+            query.OrderBy(p => p.Named).PageAsync(1, null, Token)
+        );
+
+        static async Task RefusedAsync(string news, Func<Task> call) =>
+            Assert.StartsWith(
+                $"{news} needs nodes of 0.6.0",
+                (await Assert.ThrowsAsync<GrainDbException>(call)).Detail,
+                StringComparison.Ordinal
+            );
+    }
+
     private sealed class ReleasedNode : ServerProcess
     {
         private const string Variable = "GRAINDB_FAULTS_RELEASE";

@@ -125,6 +125,8 @@ internal sealed record Profile
     /// </summary>
     public int IndexBatch { get; init; }
 
+    public int MaxSortedMatches { get; init; } = NodeBounds.Default.MaxSortedMatches;
+
     public NodeBounds Bounds =>
         new()
         {
@@ -133,6 +135,7 @@ internal sealed record Profile
             MaxResolutions = MaxResolutions,
             MaxLeaseKeys = MaxLeaseKeys,
             IndexBatch = IndexBatch,
+            MaxSortedMatches = MaxSortedMatches,
             PauseBetweenReopenings = TimeSpan.FromMilliseconds(100),
             PauseBetweenRebuilds = TimeSpan.FromMilliseconds(500),
         };

@@ -51,6 +51,9 @@ internal sealed class QueriedKeys
 
     public RandomQueries Draw { get; }
 
+    /// <summary>Whether orders get ranks. They would move the named seeds.</summary>
+    public bool DrawsRanks { get; init; }
+
     public IndexDefinition[] Indexes { get; }
 
     /// <summary>For each key, its highest version that a client was told.</summary>
@@ -73,7 +76,8 @@ internal sealed class QueriedKeys
                 ? [Draw.Field(isList: false), Draw.Field(isList: false)]
                 : Draw.Any(fields, fields[^1..]);
         var orderings = order.Select(each =>
-            $"{{{Draw.Vary(each, dialect)},\"descending\":{Draw.Any("true", "false")}}}"
+            $"{{{Draw.Vary(each, dialect)},\"descending\":{Draw.Any("true", "false")}"
+            + $"{(DrawsRanks ? Draw.Any("", Draw.Ranks(each)) : "")}}}"
         );
         var parts = fields
             .Select((each, place) => Compare(each, isEqual: place < fields.Length - 1 || isList))

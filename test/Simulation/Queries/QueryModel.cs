@@ -49,7 +49,7 @@ internal static class QueryModel
         static bool Descends(JsonElement field) => field.GetProperty("descending").GetBoolean();
 
         Scalar KeyOf(JsonElement field, T row) =>
-            Read(field, ValuesOf(field, documentOf(row)).Single(), QueryLimits.EntryFieldLength);
+            Read(field, Ranked(field, ValuesOf(field, documentOf(row)).Single()), QueryLimits.EntryFieldLength);
     }
 
     /// <summary>The figures of the documents in one group.</summary>
@@ -67,6 +67,15 @@ internal static class QueryModel
             .ToList();
         return new(numbers.Count, numbers.Sum() ?? 0, numbers.Count(each => each is null));
     }
+
+    private static JsonElement Ranked(JsonElement field, JsonElement value) =>
+        field.TryGetProperty("ranks", out var ranks)
+            ? ranks
+                .EnumerateObject()
+                .Where(each => Passes(field, value, "eq", JsonSerializer.SerializeToElement(each.Name)))
+                .Select(each => each.Value)
+                .FirstOrDefault(value)
+            : value;
 
     private static string? ReadingOf(JsonElement field) =>
         field.TryGetProperty("as", out var name) ? name.GetString() : null;

@@ -27,7 +27,7 @@ internal static class QueryRun
     public static QueryRunResult One(int seed, Trace trace)
     {
         var world = new World(seed, trace);
-        var keys = new QueriedKeys(world.NewRandom("profile"));
+        var keys = new QueriedKeys(world.NewRandom("profile")) { DrawsRanks = seed % 4 == 0 };
         using var cluster = new SimulatedCluster(
             world,
             Profile.WithUsualTimes(seed % 4 == 0 ? 5 : 3) with

@@ -32,6 +32,7 @@ internal sealed class RandomQueries(Random random)
         $"{Long}b",
     ]);
 
+    private static readonly string[] Names = ["", "1", "a", "A", "ab", "😀", "2030-01-31"];
     private static readonly string[] Paths = ["$.a", "$.a", "$.a", "$.b", "$.b", "$.a.b", "$.b[1]", "$"];
     private static readonly string[] ListPaths = ["$.a[*]", "$.b[*]", "$.b[*].a"];
 
@@ -79,6 +80,13 @@ internal sealed class RandomQueries(Random random)
         return field
             + (random.Next(4) == 0 ? $",\"default\":{Any(ValuesOf(field))}" : "")
             + (ignoresCase is { } flag ? $",\"read\":{{\"ignoreCase\":{(flag ? "true" : "false")}{defaults}}}" : "");
+    }
+
+    /// <summary>The member <c>ranks</c> for a field of an order, with its comma; empty if it can have none.</summary>
+    public string Ranks(string field)
+    {
+        var ranks = Names.Where(_ => random.Next(4) > 0).Select(name => $"\"{name}\":{Any(Numbers)}");
+        return field.Contains("\"as\"", StringComparison.Ordinal) ? "" : $",\"ranks\":{{{string.Join(',', ranks)}}}";
     }
 
     public string Comparison(string field, bool isEqual)

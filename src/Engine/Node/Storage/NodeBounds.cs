@@ -5,6 +5,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Leases;
+using GrainDb.Interfaces.Queries;
 
 namespace GrainDb.Engine.Storage;
 
@@ -37,6 +38,9 @@ internal sealed record NodeBounds
 
     /// <summary>The entries after which an indexer commits a transaction.</summary>
     public int IndexBatch { get; init; } = 2_000;
+
+    /// <inheritdoc cref="QueryLimits.MaxSortedMatches"/>
+    public int MaxSortedMatches { get; init; } = QueryLimits.MaxSortedMatches;
 
     public JournalSizes Journal { get; init; } = JournalSizes.Default;
 

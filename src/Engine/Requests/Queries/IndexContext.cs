@@ -28,6 +28,9 @@ internal sealed record IndexContext(
     /// <inheritdoc cref="NodeBounds.IndexBatch"/>
     public required int Batch { get; init; }
 
+    /// <inheritdoc cref="NodeBounds.MaxSortedMatches"/>
+    public required int MaxSortedMatches { get; init; }
+
     /// <summary>Asks the indexer, at the leader of the index's first range.</summary>
     public ValueTask<IndexProgress> AskAsync(
         CatalogIndex index,

@@ -20,13 +20,10 @@ internal sealed class IndexPage(
     CancellationToken cancellationToken
 )
 {
-    private const int MaxEntriesAtOnce = 2_000;
-
     /// <summary>Followers have a snapshot of this age, and no range has collected it.</summary>
     private static readonly TimeSpan SettledAge = TimeSpan.FromSeconds(5);
 
     private readonly QueryRequest _request = query.Request;
-    private readonly bool _isReverse = plan.IsOrdered && query.Order[0].IsDescending;
     private readonly Digest? _digest = plan.IsOrdered ? null : Digest.Of(query.Filter);
     private readonly List<ScanItem> _items = [];
     private int _scans,
@@ -35,9 +32,21 @@ internal sealed class IndexPage(
         _bytes;
     private bool _hasRefused;
 
+    private EntryScan Entries => field ??= NewScan(isReverse: plan.Order is { IsDescending: true });
+
     private int MaxEntries => plan.IsOrdered ? QueryLimits.MaxExaminedKeys : query.MaxKeys;
 
     private bool KeepsRows => _digest is null && !_request.CountOnly;
+
+    /// <summary>The entries of the next batch. The more entries have missed, the more are read at once.</summary>
+    private int Wanted =>
+        Math.Min(
+            Math.Min(
+                KeepsRows ? _request.Limit - _matched + (_examined - _matched) : int.MaxValue,
+                MaxEntries - _examined
+            ),
+            EntryScan.MaxEntriesAtOnce
+        );
 
     private bool IsFull => _hasRefused || _items.Count >= _request.Limit || _bytes >= KeyLimits.MaxScanPageBytes;
 
@@ -48,8 +57,10 @@ internal sealed class IndexPage(
     public async Task<QueryResult> ReadAsync(byte[]? from)
     {
         byte[]? resume = null;
-        foreach (var sources in _isReverse ? plan.Sources.Reverse() : plan.Sources)
-            resume ??= await ReadSourcesAsync(from is null ? sources : RestOf(sources, from));
+        foreach (var sources in plan.IsOrdered && query.Order[0].IsDescending ? plan.Sources.Reverse() : plan.Sources)
+            resume ??= plan.Order is { IsMixed: true } mixed
+                ? await ReadGroupsAsync(mixed, sources, from)
+                : await ReadSourcesAsync(from is null ? sources : Entries.RestOf(sources, from));
 
         // The reads may have refreshed the view, and reached the ranges of another history.
         if (plan.Index.FindEntries(context.Catalog.Current!) is null)
@@ -72,31 +83,17 @@ internal sealed class IndexPage(
         );
     }
 
-    private List<EntrySource> RestOf(IEnumerable<EntrySource> sources, byte[] resume) =>
-        [
-            .. sources
-                .Select(source => source with { Positions = source.Positions.From(resume, _isReverse) })
-                .Where(source => !source.Positions.IsEmpty),
-        ];
-
-    private byte[]? FirstOf(IEnumerable<byte[]> positions) =>
-        _isReverse ? positions.Max(ByteOrder.Instance) : positions.Min(ByteOrder.Instance);
-
     /// <returns>The resume key if the page ends in these sources, else null.</returns>
     private async ValueTask<byte[]?> ReadSourcesAsync(List<EntrySource> sources)
     {
         while (sources is not [])
         {
             if (IsFull || _examined >= MaxEntries || (_scans++ > 0 && IsLate))
-                return FirstOf(sources.Select(source => _isReverse ? source.Positions.End : source.Positions.Start));
-
-            // The more entries have missed, the more are read at once.
-            var wanted = KeepsRows ? _request.Limit - _matched + (_examined - _matched) : MaxEntriesAtOnce;
-            var limit = Math.Min(Math.Min(wanted, MaxEntriesAtOnce), MaxEntries - _examined);
-            var batch = sources is [var only] ? await ScanAsync(only, limit) : await MergeAsync(sources, limit);
+                return Entries.BeginningOf(sources);
+            var batch = await Entries.ReadAsync(sources, Wanted);
             if ((await ExamineAsync(batch.Entries) ?? batch.Resume) is not { } resume)
                 break;
-            sources = RestOf(sources, resume);
+            sources = Entries.RestOf(sources, resume);
 
             // Short intervals are read together. Behind a long one, the others would be scanned again and again.
             for (; !plan.IsOrdered && sources.Count > 1; sources = sources[1..])
@@ -109,50 +106,56 @@ internal sealed class IndexPage(
         return null;
     }
 
-    private async Task<Batch> ScanAsync(EntrySource source, int limit)
+    /// <summary>
+    /// Reads one stage of an order whose first field has the other direction. It looks ahead in that direction. The
+    /// groups that it sees in full are turned round, and the last one is read again from its other end.
+    /// </summary>
+    /// <returns>The resume key if the page ends in these sources, else null.</returns>
+    private async ValueTask<byte[]?> ReadGroupsAsync(IndexOrder order, List<EntrySource> sources, byte[]? from)
     {
-        var (start, end) = source.Entries;
-        var scan = new ScanQuery(start, end, pair.EntriesAt, limit, _isReverse, KeysOnly: true, ResumeKey: null);
-        var page = await context.Keys.ScanAsync(
-            plan.Index.Entries,
-            scan,
-            query.Nearest,
-            budget.Left,
-            cancellationToken
-        );
-        return new(
-            [
-                .. page.OrThrow()
-                    .Items.Select(item => new Entry(
-                        source.PositionOf(item.Key.Span),
-                        plan.Index.Layout.KeyOf(item.Key)
-                    )),
-            ],
-            page.ResumeKey is { } resume ? source.PositionOf(resume) : null
-        );
+        var ahead = NewScan(!Entries.IsReverse);
+        while (true)
+        {
+            if (from is not null)
+            {
+                var group = order.GroupOf(from);
+                var rest = ahead.RestOf(Entries.RestOf(sources, from), Entries.Behind(group));
+                if (await ReadSourcesAsync(rest) is { } end)
+                    return end;
+                sources = ahead.RestOf(sources, ahead.Behind(group));
+            }
+
+            if (sources is [])
+                return null;
+            var (entries, resume) = await ahead.ReadAsync(sources, Math.Max(1, Wanted));
+            var groups = entries.GroupBy(entry => order.GroupOf(entry.Position).Start, ByteOrder.Instance).ToList();
+            var whole = groups.SkipLast(resume is null ? 0 : 1).SelectMany(each => each.Reverse());
+            if (await ExamineAsync([.. whole]) is { } within)
+                return within;
+            if (resume is null)
+                return null;
+            from = groups is [.., var last] ? Entries.Before(order.GroupOf(last.Key)) : null;
+            if (from is null)
+                sources = ahead.RestOf(sources, resume);
+        }
     }
 
-    /// <summary>The positions are complete only as far as every source was read.</summary>
-    private async Task<Batch> MergeAsync(List<EntrySource> sources, int limit)
-    {
-        var share = Math.Min(limit, MaxEntriesAtOnce / sources.Count);
-        var batches = await Task.WhenAll(sources.Select(source => ScanAsync(source, share)));
-        var resume = FirstOf(batches.Select(batch => batch.Resume).OfType<byte[]>());
-        var entries = batches
-            .SelectMany(batch => batch.Entries)
-            .Where(entry => resume is null || entry.Position.SequenceCompareTo(resume) >= 0 == _isReverse)
-            .DistinctBy(entry => entry.Position, ByteOrder.Instance)
-            .OrderBy(entry => entry.Position, ByteOrder.Instance)
-            .ToList();
-        if (_isReverse)
-            entries.Reverse();
-        return entries.Count > limit ? new(entries[..limit], ResumeAt(entries[limit])) : new(entries, resume);
-    }
-
-    private byte[] ResumeAt(Entry entry) => _isReverse ? [.. entry.Position, 0] : entry.Position;
+    private EntryScan NewScan(bool isReverse) =>
+        new(plan.Index, isReverse, scan =>
+            context.Keys.ScanAsync(
+                plan.Index.Entries,
+                scan with
+                {
+                    AsOf = pair.EntriesAt,
+                },
+                query.Nearest,
+                budget.Left,
+                cancellationToken
+            )
+        );
 
     /// <returns>The resume key if the page ends among these entries, else null.</returns>
-    private async ValueTask<byte[]?> ExamineAsync(List<Entry> entries)
+    private async ValueTask<byte[]?> ExamineAsync(List<FoundEntry> entries)
     {
         var at = Timestamp.Later(pair.UnchangedSince, pair.Done.Add(-SettledAge));
         ScanItem?[] rows = [];
@@ -162,7 +165,7 @@ internal sealed class IndexPage(
             if (!IsAsked(entry))
                 continue;
             if (IsFull || (row > 0 && row == rows.Length && IsLate))
-                return ResumeAt(entry);
+                return Entries.ResumeAt(entry);
             if (row == rows.Length)
             {
                 var keys = entries.Skip(next).Where(IsAsked).Select(each => each.Key);
@@ -179,17 +182,17 @@ internal sealed class IndexPage(
 
             Examine(entry, rows[row++]);
             if (_hasRefused)
-                return ResumeAt(entry);
+                return Entries.ResumeAt(entry);
         }
 
         return null;
     }
 
-    private bool IsAsked(Entry entry) =>
+    private bool IsAsked(FoundEntry entry) =>
         entry.Key.Span.StartsWith(_request.Prefix) && entry.Key.Span.EndsWith(_request.Suffix);
 
     /// <summary>Only valid JSON has entries, so the value needs no validation.</summary>
-    private void Examine(Entry entry, ScanItem? found)
+    private void Examine(FoundEntry entry, ScanItem? found)
     {
         if (
             found is not { } row
@@ -204,8 +207,4 @@ internal sealed class IndexPage(
         _items.Add(_request.KeysOnly ? RowSieve.WithoutValue(row) : row);
         _bytes += row.Key.Length + _items[^1].Value.Length;
     }
-
-    private sealed record Entry(byte[] Position, ReadOnlyMemory<byte> Key);
-
-    private sealed record Batch(List<Entry> Entries, byte[]? Resume);
 }

@@ -9,17 +9,13 @@ namespace GrainDb.Engine.Queries;
 /// </summary>
 internal sealed class IndexPlan
 {
+    /// <summary>Each round of a page scans all sources that it merges.</summary>
+    public const int MaxMergedSources = 64;
+
     /// <summary>A field whose values would give more intervals does not narrow the search.</summary>
     private const int MaxIntervals = 4_096;
 
-    /// <summary>Each round of a page scans all sources that it merges.</summary>
-    private const int MaxMergedSources = 64;
-
     private readonly EntryFields _stored;
-
-    /// <summary>With <see cref="IsOrdered"/>: the fields of the order, and the head of all positions.</summary>
-    private EntryFields? _order;
-    private byte[] _head = [];
 
     private IndexPlan(ParsedQuery query, CatalogIndex index, EntryFields stored)
     {
@@ -47,7 +43,7 @@ internal sealed class IndexPlan
             ];
         Narrowing = (2 * equal) + (bounds is null ? 0 : 1);
         PassesOtherKeys = !isExact && query.Request.Prefix.Length > index.Definition.Prefix.Length;
-        Stages = HasOrder(query.Order, equal) ? Merge(query.Order, heads) : null;
+        Order = IndexOrder.Of(query, stored, equal, heads, Intervals);
 
         List<EntryInterval>? Narrow(bool isOfValues) =>
             new FieldBounds(fields[equal], isOfValues).Of(query.Where) is { } found
@@ -66,21 +62,21 @@ internal sealed class IndexPlan
     /// <summary>Whether the intervals also have the entries of keys outside the query's prefix.</summary>
     public bool PassesOtherKeys { get; }
 
-    /// <summary>Whether its positions have the order that the query asks for.</summary>
-    public bool IsOrdered => Stages is not null;
+    /// <summary>Null unless its positions have the order that the query asks for.</summary>
+    public IndexOrder? Order { get; }
+
+    public bool IsOrdered => Order is not null;
 
     /// <inheritdoc cref="EntryFields.NeedsWideIndex"/>
     public bool NeedsWideIndex => _stored.NeedsWideIndex;
 
     /// <summary>The sources by ascending positions. Those whose positions overlap come together.</summary>
     public IEnumerable<List<EntrySource>> Sources =>
-        Stages
+        Order?.Stages
         ?? Intervals
             .Select(each => new EntrySource(each, StoredHead: [], Head: []))
             .Chunk(MaxMergedSources)
             .Select(some => some.ToList());
-
-    private List<List<EntrySource>>? Stages { get; }
 
     /// <summary>The plans of the indexes that fit, the most promising first.</summary>
     public static List<IndexPlan> AllFor(ParsedQuery query, IEnumerable<CatalogIndex> indexes) =>
@@ -102,8 +98,8 @@ internal sealed class IndexPlan
     public byte[] PositionOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var document = new Document(value, _stored.Fields[0].FollowsRefs);
-        if (_order is not null)
-            return _order.EntryOf(_head, key, document);
+        if (Order is not null)
+            return Order.PositionOf(key, document);
 
         // The entry of a long array can stand for elements of any dialect, so all stored entries count.
         var entries =
@@ -115,64 +111,5 @@ internal sealed class IndexPlan
                 is [var first, ..]
                 ? first.Start
             : [];
-    }
-
-    /// <summary>
-    /// Only the first field of an order can have another default than the index: a source replaces a head.
-    /// </summary>
-    private bool HasOrder(Ordering[] order, int equal)
-    {
-        var leading = _stored.Fields.Length - order.Length;
-        var fits = order is not [] && leading >= 0 && leading <= equal;
-        for (var i = 0; fits && i < order.Length; i++)
-        {
-            var stored = _stored.Fields[leading + i];
-            fits =
-                order[i].Field.ReadsLike(stored)
-                && order[i].IsDescending == order[0].IsDescending
-                && (
-                    (i == 0 && _stored.Dialect != Dialect.Of040)
-                    || !FieldBounds.DifferingGaps(stored, order[i].Field).Any()
-                );
-        }
-
-        return fits;
-    }
-
-    /// <summary>Null if too many sources overlap.</summary>
-    private List<List<EntrySource>>? Merge(Ordering[] order, List<byte[]> heads)
-    {
-        var leading = _stored.Fields.Length - order.Length;
-        var (stored, asked) = (_stored.Fields[leading], order[0].Field);
-        var moves = FieldBounds
-            .DifferingGaps(stored, asked)
-            .Select(gap => (From: stored.KeyOfMissing(gap), To: asked.KeyOfMissing(gap)))
-            .DistinctBy(byte[] (move) => [.. move.From, .. move.To], ByteOrder.Instance)
-            .ToList();
-        _head = heads is [var lowest, ..] ? lowest[..IndexLayout.LengthOf(lowest, leading)] : [];
-        var sources = new List<EntrySource>();
-        foreach (var interval in Intervals)
-        {
-            var head = interval.Start[..IndexLayout.LengthOf(interval.Start, leading)];
-            sources.Add(EntrySource.Of(interval, head, _head));
-            foreach (var (from, to) in moves)
-            {
-                if (interval.Within(EntryInterval.Of([.. head, .. from])) is { IsEmpty: false } missing)
-                    sources.Add(EntrySource.Of(missing, [.. head, .. from], [.. _head, .. to]));
-            }
-        }
-
-        var stages = new List<List<EntrySource>>();
-        foreach (var source in sources.OrderBy(source => source.Positions.Start, ByteOrder.Instance))
-        {
-            if (stages is [] || stages[^1].TrueForAll(each => each.Positions.Within(source.Positions).IsEmpty))
-                stages.Add([]);
-            if (stages[^1].Count == MaxMergedSources)
-                return null;
-            stages[^1].Add(source);
-        }
-
-        _order = new(Array.ConvertAll(order, each => each.Field));
-        return stages;
     }
 }

@@ -25,7 +25,15 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
             Sum = Request.Sum,
         };
 
-    /// <summary>The keys of one pass. One more shows that an order has too many.</summary>
+    /// <summary>
+    /// Whether an index may serve an order whose first field has the other direction. A node of 0.5.0 sorts such an
+    /// order, and could not continue from a position in the index.
+    /// </summary>
+    public bool MayMixDirections { get; init; }
+
+    public bool HasRanks => Array.Exists(Order, each => each.Ranks is not null);
+
+    /// <summary>The keys of one pass. One more shows that an order has too many, if they all match.</summary>
     public int MaxKeys => QueryLimits.MaxExaminedKeys + (Order is [] ? 0 : 1);
 
     /// <summary>For a snapshot that is named, the nearest replica that has it will do.</summary>
@@ -60,22 +68,29 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
     public bool Reads(Field field) =>
         Array.Exists(Where.Fields, field.ReadsLike) || (Order is [var first, ..] && field.ReadsLike(first.Field));
 
-    /// <summary>The refusal of an order with too many keys. It ends with a definition that fits, if one can.</summary>
-    public Failure NeedsIndex(KeyspaceDescriptor keyspace) =>
+    /// <summary>The refusal of an order that has passed a limit.</summary>
+    public Failure NeedsIndex(KeyspaceDescriptor keyspace, SortLoad load, int maxMatches) =>
         Failure.NotApplied(
             ErrorCode.IndexNeeded,
-            $"orderBy needs an index for more than {QueryLimits.MaxExaminedKeys} keys. {Advise(keyspace)}"
+            load == SortLoad.TooMuchTime
+                ? $"The order needs an index, because there was not the time to pass all keys. {Advise(keyspace)}"
+                : $"The order needs an index, because it has more than {maxMatches} matches. {Advise(keyspace)}"
         );
 
-    private string Advise(KeyspaceDescriptor keyspace)
+    /// <summary>
+    /// Ends with a definition that fits, if one can. C# and the command take it from there, to give it in their words.
+    /// </summary>
+    public string Advise(KeyspaceDescriptor keyspace)
     {
         if (!Request.AsOf.IsZero)
             return "No index has the past. Leave out asOf, or use a longer prefix.";
         if (IndexRows.FindInnerRule(keyspace, Request.Prefix) is not null)
             return "No index can span several rules of the regions. Use a prefix that lies under one.";
-        if (Order.Length > QueryLimits.MaxIndexFields || Order.DistinctBy(each => each.IsDescending).Skip(1).Any())
-            return $"An index orders by up to {QueryLimits.MaxIndexFields} fields in one direction. "
-                + "Order so, or add a condition that an index narrows.";
+        if (Order.Length > QueryLimits.MaxIndexFields || !IndexOrder.CanHave(this))
+            return $"An index orders by up to {QueryLimits.MaxIndexFields} fields. Only the first can have ranks, "
+                + "as the names of an enum do, or another direction than the rest"
+                + (MayMixDirections ? "" : " once all nodes run 0.6.0")
+                + ". Order so, or add a condition that leaves fewer matches.";
         var fields = Order.Select(each => each.Field).ToList();
         foreach (
             var each in Where.Required.Where(each => each.Tests.Any(test => test.Kind is TestKind.Eq or TestKind.In))

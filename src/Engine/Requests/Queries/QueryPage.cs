@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Queries;
 
 /// <summary>
 /// The way of one page: by the best index that fits and catches up in time, and else by a scan with a filter. Later
-/// pages take the way of the first.
+/// pages take the way of the first, also in the present: a position means nothing on another way.
 /// </summary>
 internal sealed class QueryPage(
     ParsedQuery query,
@@ -22,7 +22,10 @@ internal sealed class QueryPage(
     /// <summary>Why the best index could not serve; null if none has failed.</summary>
     public Failure? Refusal { get; private set; }
 
-    /// <returns>Null if an order has too many keys, and no index.</returns>
+    /// <summary>That of the last way that has sorted.</summary>
+    public SortLoad Load { get; private set; }
+
+    /// <returns>Null if an order has passed a limit, and has no index.</returns>
     public async Task<QueryResult?> BeginAsync(KeyspaceMap map, IndexWaits waits)
     {
         var half = Share(2);
@@ -32,6 +35,8 @@ internal sealed class QueryPage(
         );
         foreach (var plan in plans.TakeWhile((_, place) => place == 0 || !half.IsOver))
         {
+            if (Load == SortLoad.TooManyMatches && Sorts(plan))
+                continue;
             var pair = await waits.WaitAsync(plan.Index, _request.Consistency, half, cancellationToken);
             if (pair.Failure is { } failure)
                 Refusal ??= failure;
@@ -41,23 +46,26 @@ internal sealed class QueryPage(
                 return page;
         }
 
-        return await ByScanAsync(isBounded: true);
+        return Load == SortLoad.TooManyMatches ? null : await ByScanAsync();
     }
 
-    public async Task<QueryResult> ContinueAsync(KeyspaceMap map, QueryPosition from)
+    public async Task<QueryResult> ContinueAsync(KeyspaceMap map, QueryPosition from, IndexWaits waits)
     {
-        if (from.IsSorted && _request.AsOf.IsZero && from.ReadTimestamp < map.Keyspace.CreatedAt)
+        var isInPresent = from.ReadTimestamp.IsZero;
+        if (from.IsSorted && !isInPresent && _request.AsOf.IsZero && from.ReadTimestamp < map.Keyspace.CreatedAt)
             throw new GrainDbException(QueryStore.KeyspaceGone);
         if (from.Index == Guid.Empty)
-            return (await ByScanAsync(isBounded: false))!;
+            return (await ByScanAsync())!;
         if (
             IndexPlan.AllFor(query, map.Indexes.Where(index => index.Id == from.Index)) is not [var plan]
             || from.IsSorted != Sorts(plan)
         )
             throw new GrainDbException(QueryStore.IndexGone);
-        var pair = new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt);
         try
         {
+            var pair = isInPresent
+                ? (await waits.WaitAsync(plan.Index, _request.Consistency, Share(2), cancellationToken)).OrThrow()
+                : new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt);
             return (await ByIndexAsync(plan, pair, budget))!;
         }
         catch (GrainDbException) when (plan.Index.FindEntries(context.Catalog.Current!) is null)
@@ -86,12 +94,7 @@ internal sealed class QueryPage(
 
     private async Task<QueryResult?> ByIndexAsync(IndexPlan plan, IndexProgress pair, TimeBudget time)
     {
-        var page = Sorts(plan)
-            ? await new SortedPage(query, context, time, cancellationToken).ReadAsync(
-                ReadAsync,
-                isBounded: _request.From is null
-            )
-            : await ReadAsync(_request.From);
+        var page = Sorts(plan) ? await SortAsync(ReadAsync, time) : await ReadAsync(_request.From);
         return page?.Next is { } next
             ? page with
             {
@@ -105,10 +108,16 @@ internal sealed class QueryPage(
             );
     }
 
-    private async Task<QueryResult?> ByScanAsync(bool isBounded) =>
-        query.Order is []
-            ? await ScanAsync(_request.From)
-            : await new SortedPage(query, context, budget, cancellationToken).ReadAsync(ScanAsync, isBounded);
+    private async Task<QueryResult?> ByScanAsync() =>
+        query.Order is [] ? await ScanAsync(_request.From) : await SortAsync(ScanAsync, budget);
+
+    private async Task<QueryResult?> SortAsync(Func<QueryPosition?, Task<QueryResult>> readPart, TimeBudget time)
+    {
+        var sorted = new SortedPage(query, context, time, cancellationToken);
+        var page = await sorted.ReadAsync(readPart);
+        Load = sorted.Load;
+        return page;
+    }
 
     private async Task<QueryResult> ScanAsync(QueryPosition? from)
     {

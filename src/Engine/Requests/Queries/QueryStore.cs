@@ -13,7 +13,8 @@ namespace GrainDb.Engine.Queries;
 /// <summary>
 /// Answers queries. Only a fresh view of the catalog can tell that a keyspace or an index is missing.
 /// </summary>
-internal sealed class QueryStore(IndexContext context, MetaRequests requests, IndexWaits waits) : IQueries
+internal sealed class QueryStore(IndexContext context, MetaRequests requests, IndexWaits waits, SortWarnings warnings)
+    : IQueries
 {
     private static readonly Counter<long> Examined = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.query.examined",
@@ -56,19 +57,37 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
                 ? known
                 : await RefreshAsync(budget, cancellationToken);
         var query = ParsedQuery.Of(request);
+
+        // The ranges read the order too, and one of 0.5.0 would fail on its ranks.
+        if (query.HasRanks && !IsUpgraded(view) && !IsUpgraded(view = await RefreshAsync(budget, cancellationToken)))
+            throw new GrainDbException(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    "an order can have ranks, as the names of an enum do, when all nodes run 0.6.0 or later"
+                )
+            );
+        query = query with { MayMixDirections = request.From is { } last ? !last.IsSorted : IsUpgraded(view) };
         var (map, page) = (
             RequireKeyspace(view, request.Keyspace),
             new QueryPage(query, context, budget, cancellationToken)
         );
-        var result = request.From is { } from ? await page.ContinueAsync(map, from) : await page.BeginAsync(map, waits);
-        if (result is null)
+        var result = request.From is { } from
+            ? await page.ContinueAsync(map, from, waits)
+            : await page.BeginAsync(map, waits);
+        if (result is null && page.Load == SortLoad.TooManyMatches)
         {
             var fresh = RequireKeyspace(await RefreshAsync(budget, cancellationToken), request.Keyspace);
             if (!fresh.Indexes.Select(index => index.Id).SequenceEqual(map.Indexes.Select(index => index.Id)))
-                result = await page.BeginAsync(fresh, waits);
-            if (result is null)
-                throw new GrainDbException(page.Refusal ?? query.NeedsIndex(fresh.Keyspace));
+                result = await (page = new(query, context, budget, cancellationToken)).BeginAsync(fresh, waits);
         }
+
+        // While an index is merely not ready, the advice to create one would mislead.
+        if (page.Refusal is null && request.From is null)
+            warnings.Note(query, map.Keyspace, page.Load, context.MaxSortedMatches);
+        if (result is null)
+            throw new GrainDbException(
+                page.Refusal ?? query.NeedsIndex(map.Keyspace, page.Load, context.MaxSortedMatches)
+            );
 
         Examined.Add(
             result.Page.Figures.Examined,
@@ -83,6 +102,8 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
             )),
         };
     }
+
+    private static bool IsUpgraded(CatalogSnapshot view) => view.AllNodesKnow(NodeRow.FormatOf060);
 
     private static bool Knows(CatalogSnapshot view, QueryRequest request) =>
         view.FindActive(request.Keyspace) is { } map

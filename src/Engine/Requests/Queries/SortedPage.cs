@@ -17,41 +17,78 @@ internal sealed class SortedPage(
     CancellationToken cancellationToken
 )
 {
+    /// <summary>
+    /// With fewer keys than this part of the limit, the time has gone into waiting for a range. No index would help,
+    /// but a repetition can.
+    /// </summary>
+    private const int FewKeysDivisor = 10;
+
     private readonly QueryRequest _request = query.Request;
+    private readonly Digest _best = Digest.Of(query.Filter)!;
+    private QueryFigures _figures;
+
+    /// <summary>How near the work so far has come to a limit.</summary>
+    public SortLoad Load { get; private set; }
+
+    /// <summary>Once a list has begun, it is read to its end.</summary>
+    private bool IsBounded => _request.From is null;
 
     /// <param name="readPart">Gives the digest of a part of the matches: of the first, or from a position on.</param>
-    /// <param name="isBounded">Whether the number of keys is bounded, and not only the time.</param>
-    /// <returns>Null if there are too many keys.</returns>
+    /// <returns>Null if the order needs an index. <see cref="Load"/> tells why.</returns>
     /// <exception cref="GrainDbException">The keys cannot be read.</exception>
-    public async Task<QueryResult?> ReadAsync(Func<QueryPosition?, Task<QueryResult>> readPart, bool isBounded)
+    public async Task<QueryResult?> ReadAsync(Func<QueryPosition?, Task<QueryResult>> readPart)
     {
-        var (best, figures) = (Digest.Of(query.Filter)!, default(QueryFigures));
-        var first = await readPart(null);
-        for (var part = first; ; part = await readPart(part.Next))
+        try
         {
-            _ = best.TryMerge(part.Page.Digest ?? []);
-            figures = figures.Plus(part.Page.Figures);
-            if (isBounded && figures.Examined > QueryLimits.MaxExaminedKeys)
-                return null;
-            if (part.Next is null)
-                break;
-            if (budget.IsOver)
-                throw new GrainDbException(
-                    Failure.NotApplied(
-                        ErrorCode.Unavailable,
-                        $"the time was over after {figures.Keys} keys of an order without a usable index"
-                    )
-                );
+            var first = await readPart(null);
+            for (var part = first; ; part = await readPart(part.Next))
+            {
+                Add(part.Page);
+                if (Load == SortLoad.TooManyMatches)
+                    return null;
+                if (part.Next is null)
+                    return await ToPageAsync(first);
+                if (budget.IsOver)
+                    throw new GrainDbException(
+                        Failure.NotApplied(
+                            ErrorCode.Unavailable,
+                            $"the time was over after {_figures.Keys} keys of an order without a usable index"
+                        )
+                    );
+            }
         }
+        catch (GrainDbException late)
+            when (late.Failure.Code == ErrorCode.Unavailable && IsBounded && Load == SortLoad.MuchTime)
+        {
+            // The time mostly ends within a call to a range, which then looks unavailable.
+            Load = SortLoad.TooMuchTime;
+            return null;
+        }
+    }
 
-        var (positions, at) = (best.ToRows(), first.Page.ReadTimestamp);
+    private void Add(ScanResult part)
+    {
+        _ = _best.TryMerge(part.Digest ?? []);
+        _figures = _figures.Plus(part.Figures);
+        var limit = context.MaxSortedMatches;
+        if (IsBounded && _figures.Matched > limit)
+            Load = SortLoad.TooManyMatches;
+        else if (budget.Elapsed > budget.Left && _figures.Keys >= limit / FewKeysDivisor)
+            Load = SortLoad.MuchTime;
+        else if (_figures.Matched > limit / 2)
+            Load = SortLoad.ManyMatches;
+    }
+
+    private async Task<QueryResult> ToPageAsync(QueryResult first)
+    {
+        var (positions, at) = (_best.ToRows(), first.Page.ReadTimestamp);
         var items = await ReadRowsAsync([.. positions.Take(_request.Limit)], at);
         return new(
             first.Page with
             {
                 Items = items,
                 Digest = null,
-                Figures = figures with { Matched = items.Count },
+                Figures = _figures with { Matched = items.Count },
             },
             items.Count == positions.Length
                 ? null
@@ -89,4 +126,23 @@ internal sealed class SortedPage(
 
         return items;
     }
+}
+
+/// <summary>The work of a <see cref="SortedPage"/>, against its limits.</summary>
+internal enum SortLoad
+{
+    /// <summary>Below half of both limits.</summary>
+    Light,
+
+    /// <summary>More than half of the matches that it may sort.</summary>
+    ManyMatches,
+
+    /// <summary>Its keys have taken more than half of its time.</summary>
+    MuchTime,
+
+    /// <summary>It has given up, and so would any other way that sorts.</summary>
+    TooManyMatches,
+
+    /// <summary>It has given up, because its keys took all of its time.</summary>
+    TooMuchTime,
 }

@@ -39,7 +39,7 @@ internal sealed class BestRows : Digest
         foreach (var each in _order)
         {
             var start = length;
-            length += each.Field.WriteEntryKey(document, _position.AsSpan(length));
+            length += each.WriteKey(document, _position.AsSpan(length));
             for (var at = start; each.IsDescending != _direction < 0 && at < length; at++)
                 _position[at] = (byte)~_position[at];
         }

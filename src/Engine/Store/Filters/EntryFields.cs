@@ -21,18 +21,16 @@ internal sealed class EntryFields(Field[] fields)
 
     /// <summary>Each once, and in their order.</summary>
     public byte[][] EntriesOf(ReadOnlySpan<byte> key, Document document) =>
-        fields is [{ Path.HasStar: true } list]
-            ? EntriesOfElements(list, key, document)
-            : [EntryOf([IndexLayout.EntryMark], key, document)];
+        fields is [{ Path.HasStar: true } list] ? EntriesOfElements(list, key, document) : [EntryOf(key, document)];
 
-    /// <summary>The head, the sort key of each field, and the user's key.</summary>
-    public byte[] EntryOf(ReadOnlySpan<byte> head, ReadOnlySpan<byte> key, Document document)
+    /// <summary>The mark, the sort key of each field, and the user's key.</summary>
+    private byte[] EntryOf(ReadOnlySpan<byte> key, Document document)
     {
         Span<byte> values = stackalloc byte[fields.Length * SortKey.MaxEntryBytes];
         var length = 0;
         foreach (var each in fields)
             length += each.WriteEntryKey(document, values[length..]);
-        return [.. head, .. values[..length], .. key];
+        return [IndexLayout.EntryMark, .. values[..length], .. key];
     }
 
     private static byte[][] EntriesOfElements(Field list, ReadOnlySpan<byte> key, Document document)

@@ -154,4 +154,15 @@ internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, by
 internal readonly record struct Gap(int Step, byte[]? Stored);
 
 /// <summary>A field of a query's order.</summary>
-internal sealed record Ordering(Field Field, bool IsDescending);
+internal sealed record Ordering(Field Field, bool IsDescending, Ranks? Ranks)
+{
+    /// <summary>Writes the <see cref="SortKey"/> by which a document is ordered, and returns its length.</summary>
+    public int WriteKey(Document document, Span<byte> key)
+    {
+        var length = Field.WriteEntryKey(document, key);
+        if (Ranks?.Find(key[..length]) is not { } rank)
+            return length;
+        rank.CopyTo(key);
+        return rank.Length;
+    }
+}

@@ -20,7 +20,7 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
     private static readonly string[] OfField = ["path", "as", "default", "read"];
     private static readonly string[] OfRead = ["ignoreCase", "refs", "defaults", "unset"];
     private static readonly string[] OfAny = ["path", "as", "read", "any"];
-    private static readonly string[] OfOrder = [.. OfField, "descending"];
+    private static readonly string[] OfOrder = [.. OfField, "descending", "ranks"];
     private static readonly string[] OfCondition = [.. OfField, .. Operators.Keys, "any", .. Connectives];
 
     private int _conditions;
@@ -94,7 +94,15 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
         return Array.ConvertAll(parts, part =>
         {
             var members = part.AsObject(OfOrder);
-            return new Ordering(ReadSingle(part, members, Readings), IsSet(members, "descending"));
+            var hasRanks = members.TryGetValue("ranks", out var ranks);
+            if (hasRanks && members.ContainsKey("as"))
+                throw ranks.Wrong("cannot be combined with as");
+            HasNews |= hasRanks;
+            return new Ordering(
+                ReadSingle(part, members, Readings),
+                IsSet(members, "descending"),
+                hasRanks ? Ranks.Read(ranks) : null
+            );
         });
     }
 

@@ -12,6 +12,10 @@ internal readonly record struct QueryPart(JsonElement Json, string Place)
 
     public ReadOnlySpan<byte> Raw => JsonMarshal.GetRawUtf8Value(Json);
 
+    /// <summary>The property <c>Name</c> would throw for half of a surrogate pair.</summary>
+    public static byte[] QuotedNameOf(JsonProperty member) =>
+        [(byte)'"', .. JsonMarshal.GetRawUtf8PropertyName(member), (byte)'"'];
+
     public string AsText() =>
         Json.ValueKind == JsonValueKind.String
             ? Encoding.UTF8.GetString(JsonWalk.Text(Raw))
@@ -39,9 +43,7 @@ internal readonly record struct QueryPart(JsonElement Json, string Place)
         var members = new Dictionary<string, QueryPart>(StringComparer.Ordinal);
         foreach (var member in Json.EnumerateObject())
         {
-            // The property Name would throw for half of a surrogate pair.
-            byte[] quoted = [(byte)'"', .. JsonMarshal.GetRawUtf8PropertyName(member), (byte)'"'];
-            var name = Encoding.UTF8.GetString(JsonWalk.Text(quoted));
+            var name = Encoding.UTF8.GetString(JsonWalk.Text(QuotedNameOf(member)));
             if (Array.IndexOf(known, name) < 0)
             {
                 var shown = string.Concat(name.EnumerateRunes().Take(ShownCharacters));

@@ -70,10 +70,13 @@ internal sealed class RowSieve
     private bool Takes(ReadOnlySpan<byte> key, string contentType, ReadOnlySpan<byte> value)
     {
         var isJson = StoredJson.IsMediaType(contentType) && LooksLikeJson(value);
-        var matches = isJson && _where.Holds(value) && _digest?.Consider(key, value) != false;
-        if (matches)
-            matches = isJson = StoredJson.IsDocument(value);
-        if (matches && _digest?.TryKeep() == false)
+        var matches = isJson && _where.Holds(value);
+
+        // A match that an order has no use for still counts towards its limit, but is not worth a validation.
+        var isKept = matches && _digest?.Consider(key, value) != false;
+        if (isKept)
+            isKept = matches = isJson = StoredJson.IsDocument(value);
+        if (isKept && _digest?.TryKeep() == false)
         {
             HasRefused = true;
             return false;
@@ -82,6 +85,6 @@ internal sealed class RowSieve
         _examined++;
         _passedOver += isJson ? 0 : 1;
         _matched += matches ? 1 : 0;
-        return matches && !_filter.CountOnly;
+        return isKept && !_filter.CountOnly;
     }
 }

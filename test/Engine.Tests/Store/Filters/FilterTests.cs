@@ -21,7 +21,11 @@ public sealed class FilterTests
     public void A_filter_and_each_plan_find_what_the_model_finds_and_in_its_order()
     {
         var byPlan = 0;
-        foreach (var keys in Seeds.Select((random, place) => new QueriedKeys(random, drawsUnset: place % 2 == 1)))
+        foreach (
+            var keys in Seeds.Select(
+                (random, place) => new QueriedKeys(random, drawsUnset: place % 2 == 1) { DrawsRanks = place % 3 > 0 }
+            )
+        )
         {
             var documents = Enumerable
                 .Range(10, 30)
@@ -71,6 +75,18 @@ public sealed class FilterTests
 
         Assert.True(byPlan > 1000, $"plans have found only {byPlan} rows");
     }
+
+    [Theory]
+    [InlineData("""{"path":"$.a","ranks":["low"]}""", "must be an object")]
+    [InlineData("""{"path":"$.a","ranks":{"low":"0"}}""", "must have a number")]
+    [InlineData("""{"path":"$.a","ranks":{"a":0,"\u0061":1}}""", "has a name twice")]
+    [InlineData("""{"path":"$.a","as":"time","ranks":{}}""", "cannot be combined with as")]
+    public void Wrong_ranks_are_refused_with_their_place(string order, string problem) =>
+        Assert.StartsWith(
+            $"$.orderBy.ranks {problem}",
+            Assert.Throws<GrainDbException>(() => new QueryParser().ReadOrder(Bytes(order))).Detail,
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void Damaged_values_fail_no_query_and_match_only_if_they_are_json()
