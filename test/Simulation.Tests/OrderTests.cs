@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
@@ -112,7 +113,7 @@ public sealed class OrderTests
         Assert.Equal(code, refusal.Code);
     }
 
-    [Theory]
+    [Theory, OnlyInCi]
     [InlineData(null, null)]
     [InlineData(null, Fields)]
     [InlineData(Urgent, null)]
@@ -128,20 +129,20 @@ public sealed class OrderTests
         var (second, later) = (query with { From = pages[0].Next }, pages.Skip(1).SelectMany(KeysOf).ToList());
         calm.Write((later[0], null), (later[1], "{'s':'done'}"));
         Assert.Equal(later, calm.AskAll(second).SelectMany(KeysOf));
-        calm.Cluster.Until(IsGone, 10 * Retention);
-        Assert.True(IsGone());
+        for (var round = 0; round < 16; round++)
+        {
+            // An idle range would keep its old versions.
+            calm.Write(Enumerable.Range(0, 8).Select(number => ($"other{number}", (string?)"{}")));
+            calm.Cluster.Wait(Retention / 4);
+        }
+
+        Assert.Equal("snapshot_too_old", Assert.Throws<GrainDbException>(() => calm.Ask(second)).Code);
         calm.Write((later[2], null));
 
         var rest = calm.AskAll(second with { From = second.From! with { ReadTimestamp = Timestamp.Zero } });
 
         Assert.Equal(later[3..], rest.SelectMany(KeysOf));
         Assert.Equal(index is not null, rest[0].Index is not null);
-
-        bool IsGone()
-        {
-            calm.Cluster.Wait(Retention / 2);
-            return Record.Exception(() => calm.Ask(second)) is GrainDbException { Code: "snapshot_too_old" };
-        }
     }
 
     /// <summary>That release sorts an order of two directions, even if an index has its fields.</summary>
@@ -155,6 +156,29 @@ public sealed class OrderTests
         var old = calm.Ask(query).Next! with { IsSorted = true, ResumeKey = sorted.ResumeKey };
 
         Assert.Equal(calm.Expect(query).Skip(10), calm.AskAll(query with { From = old }).SelectMany(KeysOf));
+    }
+
+    [Fact]
+    public void Beside_a_node_of_release_050_ranks_are_refused_and_two_directions_are_sorted()
+    {
+        using var calm = WithIssues(30);
+        calm.CreateIndex(Fields);
+        calm.Cluster.Change(view =>
+            [
+                MetaChange.Put(
+                    MetaRows.NodeKey(calm.Cluster.Names[0]),
+                    view.FindNode(calm.Cluster.Names[0])! with
+                    {
+                        RecordFormat = NodeRow.FormatOf050,
+                    }
+                ),
+            ]
+        );
+        calm.Cluster.RefreshViews();
+
+        Assert.True(calm.Ask(Query(Open, $"{{'path':'$.p','descending':true}},{ByC}", limit: 10)).Next!.IsSorted);
+        var refusal = Assert.Throws<GrainDbException>(() => calm.Ask(Query(Open, Urgent, limit: 10)));
+        Assert.Contains("when all nodes run 0.6.0", refusal.Detail, StringComparison.Ordinal);
     }
 
     private static CalmQueries WithIssues(

@@ -63,10 +63,7 @@ public sealed class DialectTests
         Assert.Contains("PUT", AdviceFor("o/us"), StringComparison.Ordinal);
 
         string AdviceFor(string prefix) =>
-            ParsedQuery
-                .Of(new("k") { Prefix = Bytes(prefix), OrderBy = Bytes("{'path':'$.a'}") })
-                .NeedsIndex(keyspace)
-                .Detail;
+            ParsedQuery.Of(new("k") { Prefix = Bytes(prefix), OrderBy = Bytes("{'path':'$.a'}") }).Advise(keyspace);
     }
 
     /// <summary>To follow each reference anew would take 2000 to the power of 12 steps.</summary>

@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Tests.Filters;
 public sealed class FilterTests
 {
     private static IEnumerable<Random> Seeds =>
-        Enumerable.Range(Effort.FirstSeed, Effort.Of(25, 1500)).Select(seed => new Random(seed));
+        Enumerable.Range(Effort.FirstSeed, Effort.Of(40, 1500)).Select(seed => new Random(seed));
 
     [Fact, OnlyInCi]
     public void A_filter_and_each_plan_find_what_the_model_finds_and_in_its_order()
