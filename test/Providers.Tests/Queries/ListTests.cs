@@ -216,16 +216,11 @@ public sealed class ListTests(Hosts hosts) : IDisposable
         var (remote, local) = (Remote.Query(_name), Local.Query(_name));
         var byKey = Comparer<Entry<Ticket>>.Create((one, other) => string.CompareOrdinal($"{one.Key}", $"{other.Key}"));
 
-        ValueTask<bool>[] answers =
-        [
-            remote.AnyAsync(cancellationToken: Token),
-            local.AnyAsync(Token),
-            remote.AnyAsync(entry => entry.Value.Assignee == "u2", Token),
-            local.AnyAsync((entry, _) => ValueTask.FromResult(entry.Value.Assignee == "u2"), Token),
-        ];
-
-        foreach (var answer in answers)
-            Assert.True(await answer);
+        // Only a ValueTask has AsTask, and async LINQ returns one.
+        Assert.True(await remote.AnyAsync(cancellationToken: Token).AsTask());
+        Assert.True(await local.AnyAsync(Token).AsTask());
+        Assert.True(await remote.AnyAsync(entry => entry.Value.Assignee == "u2", Token));
+        Assert.False(await local.AnyAsync((entry, _) => ValueTask.FromResult(entry.Value.Assignee == "u3"), Token));
         Assert.Equal("u0", (await remote.MinAsync(byKey, Token))!.Value.Assignee);
         Assert.Equal("u2", (await remote.MaxAsync(comparer: byKey, cancellationToken: Token))!.Value.Assignee);
         Assert.Equal("u2", await local.Select(entry => entry.Value.Assignee).MaxAsync(null, Token));
