@@ -6,6 +6,7 @@ using GrainDb.Shared;
 namespace GrainDb.Client;
 
 /// <summary>A key: 1 to 4 096 bytes, usually text. A string converts by itself.</summary>
+/// <remarks>Its JSON is an object with the bytes in base64. <see cref="KeyTextConverter"/> writes text.</remarks>
 public readonly struct Key : IEquatable<Key>
 {
     /// <summary>
@@ -16,11 +17,9 @@ public readonly struct Key : IEquatable<Key>
         throwOnInvalidBytes: true
     );
 
-    private readonly ReadOnlyMemory<byte> _bytes;
-
     /// <summary>A key of any bytes.</summary>
     /// <param name="bytes">The bytes. Do not change them afterwards.</param>
-    public Key(ReadOnlyMemory<byte> bytes) => _bytes = bytes;
+    public Key(ReadOnlyMemory<byte> bytes) => Bytes = bytes;
 
     /// <summary>A key of text, as UTF-8.</summary>
     /// <param name="text">The text.</param>
@@ -28,11 +27,11 @@ public readonly struct Key : IEquatable<Key>
     public Key(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        _bytes = Strict.GetBytes(text);
+        Bytes = Strict.GetBytes(text);
     }
 
-    /// <summary>The bytes.</summary>
-    public ReadOnlyMemory<byte> Bytes => _bytes;
+    /// <summary>The bytes. A serializer stores a key as this member, and sets it when it reads one.</summary>
+    public ReadOnlyMemory<byte> Bytes { get; init; }
 
     /// <summary>The same as <see cref="Key(string)"/>.</summary>
     /// <param name="text">The text.</param>
@@ -49,7 +48,7 @@ public readonly struct Key : IEquatable<Key>
     public static bool operator !=(Key left, Key right) => !left.Equals(right);
 
     /// <inheritdoc/>
-    public bool Equals(Key other) => _bytes.Span.SequenceEqual(other._bytes.Span);
+    public bool Equals(Key other) => Bytes.Span.SequenceEqual(other.Bytes.Span);
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => obj is Key other && Equals(other);
@@ -58,22 +57,22 @@ public readonly struct Key : IEquatable<Key>
     public override int GetHashCode()
     {
         var hash = default(HashCode);
-        hash.AddBytes(_bytes.Span);
+        hash.AddBytes(Bytes.Span);
         return hash.ToHashCode();
     }
 
     /// <summary>The key as text. Bytes that are not UTF-8 become replacement characters.</summary>
-    public override string ToString() => Encoding.UTF8.GetString(_bytes.Span);
+    public override string ToString() => Encoding.UTF8.GetString(Bytes.Span);
 
     /// <summary>Returns the path of the key below a route, such as <c>/v1/kv</c>.</summary>
     internal string PathBelow(string route, string keyspace)
     {
         var path = $"{route}/{UrlPath.Segment(keyspace)}";
-        return UrlPath.Keeps(_bytes.Span) ? $"{path}/{Uri.EscapeDataString(ToString())}" : $"{path}?key64={ToBase64()}";
+        return UrlPath.Keeps(Bytes.Span) ? $"{path}/{Uri.EscapeDataString(ToString())}" : $"{path}?key64={ToBase64()}";
     }
 
     /// <summary>The key for a message.</summary>
-    internal string Quoted => ErrorText.Quote(_bytes.Span);
+    internal string Quoted => ErrorText.Quote(Bytes.Span);
 
-    internal string ToBase64() => Base64Url.EncodeToString(_bytes.Span);
+    internal string ToBase64() => Base64Url.EncodeToString(Bytes.Span);
 }

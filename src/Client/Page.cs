@@ -13,8 +13,8 @@ namespace GrainDb.Client;
 public sealed record Page<T>(IReadOnlyList<Entry<T>> Items, string? Cursor, string ReadTimestamp)
 {
     /// <summary>Of a query: the index that it used; null if it scanned.</summary>
-    public string? Index { get; internal init; }
+    public string? Index { get; init; }
 
     /// <summary>Of a query: the values or entries of the index that it passed for this page.</summary>
-    public long Examined { get; internal init; }
+    public long Examined { get; init; }
 }

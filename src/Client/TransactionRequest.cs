@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using GrainDb.Client.Http;
 using GrainDb.Client.Unique;
 using GrainDb.Client.Wire;
@@ -11,7 +12,7 @@ namespace GrainDb.Client;
 /// A whole transaction in one request: checks, reads and writes of any keys. If all checks hold, all writes take
 /// effect, else none. After a conflict the database evaluates it again by itself. It can write each key once.
 /// </summary>
-public sealed class TransactionRequest
+public sealed class TransactionRequest : IJsonOnDeserializing
 {
     private readonly List<Action<Utf8JsonWriter>> _checks = [];
     private readonly List<Action<Utf8JsonWriter>> _reads = [];
@@ -52,6 +53,13 @@ public sealed class TransactionRequest
 
     /// <summary>Places of the writes in the results, after the reads.</summary>
     internal Dictionary<(string Keyspace, Key Key), int> Writes { get; } = [];
+
+    /// <summary>Its JSON has only the settings, and a request without its writes would commit and do nothing.</summary>
+    void IJsonOnDeserializing.OnDeserializing() =>
+        throw new NotSupportedException(
+            $"The JSON of a {nameof(TransactionRequest)} lacks its checks, reads and writes. "
+                + "Store the data from which you build the request."
+        );
 
     /// <summary>Checks that a key has a version.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Text.Json.Serialization;
 
 namespace GrainDb.Interfaces.Keys;
 
@@ -38,9 +39,11 @@ public readonly record struct Timestamp([property: Id(0)] ulong Value) : ICompar
     public bool IsZero => Value == 0;
 
     /// <summary>The next larger timestamp; carries into the milliseconds.</summary>
+    [JsonIgnore] // its JSON would never end
     public Timestamp Next => new(checked(Value + 1));
 
     /// <summary>The next smaller timestamp; of <see cref="Zero"/>, <see cref="Zero"/>.</summary>
+    [JsonIgnore]
     public Timestamp Previous => Value == 0 ? this : new(Value - 1);
 
     /// <summary>Builds a timestamp from its parts.</summary>

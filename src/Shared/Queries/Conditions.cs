@@ -71,6 +71,8 @@ internal static class Conditions
                     )
                 )
             );
+        if (place.Shape.KeyForms is { } keys)
+            return keys.In(place, [.. values]);
         if (place.Shape.IdParts is [var telling, .. var others])
             return InIds(place, [.. values], place.IdPart(telling), Array.ConvertAll(others, place.IdPart));
         return InForms(

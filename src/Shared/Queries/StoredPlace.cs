@@ -242,6 +242,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     /// </summary>
     public JsonObject ToIndexField()
     {
+        KeyForms.RequireOneForm(this);
         var json = (Reading == Lowercase ? this with { Reading = Caseless } : this).ToPlainField();
         var read = new JsonObject();
         if (Missing is [{ } only])

@@ -27,7 +27,7 @@ internal sealed class StoredPlaces
 
     /// <summary>The field of an order or a group.</summary>
     public static StoredPlace KeyOf(LambdaExpression member, ValueShape? shape) =>
-        Of(member, shape).LocateSteady(member.Body) switch
+        KeyForms.RequireOneForm(Of(member, shape).LocateSteady(member.Body)) switch
         {
             { IsUpper: true } => throw Expressions.Refuse(member.Body, "use ToLowerInvariant"),
             { Scalars.IsScalar: true, Shape.IdParts: [] } place => place,

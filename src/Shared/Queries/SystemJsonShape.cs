@@ -30,6 +30,9 @@ internal sealed class SystemJsonShape : ValueShape
                 ? ["[0]"]
                 : [];
 
+    public override KeyForms? KeyForms =>
+        field ??= KeyForms.Of(this, Options.PropertyNamingPolicy?.ConvertName("Bytes") ?? "Bytes");
+
     public override IEnumerable<(string Name, Type Type)> Arguments =>
         Lenient
             .Properties.Where(each => each.AssociatedParameter is not null)
@@ -67,6 +70,8 @@ internal sealed class SystemJsonShape : ValueShape
 
     protected override NamedMember? Describe(MemberInfo member)
     {
+        if (KeyForms is { HasText: true }) // the converter of a nullable member does not show in Parts
+            return null;
         var usualName = member.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
             ?? Options.PropertyNamingPolicy?.ConvertName(member.Name)
             ?? member.Name;

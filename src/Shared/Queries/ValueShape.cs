@@ -29,6 +29,9 @@ internal abstract class ValueShape(Type type)
     /// <summary>Of a grain or its id: the paths of the parts that identify it, the most telling first.</summary>
     public virtual string[] IdParts => [];
 
+    /// <summary>Null unless the values are keys of the client.</summary>
+    public virtual KeyForms? KeyForms => null;
+
     /// <summary>The stored members that a read passes to the constructor.</summary>
     public virtual IEnumerable<(string Name, Type Type)> Arguments => [];
 
