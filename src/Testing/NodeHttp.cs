@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using GrainDb.Api;
 using GrainDb.Server.Hosting;
+using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -28,8 +29,9 @@ internal sealed class NodeHttp : IAsyncDisposable
         builder.Services.AddRouting();
         builder.Services.AddGrainDbApi(LoopbackHttp.OptionsOf(node.Silo.ServiceProvider));
         builder.Services.AddServicesOfNode(node.Silo.ServiceProvider);
+        builder.Services.AddSingleton(NodeReadiness.Of(node.Silo.ServiceProvider));
         _application = builder.Build();
-        _application.MapGrainDbApi();
+        _application.MapGrainDbApi().MapLiveAndReady();
     }
 
     /// <exception cref="IOException">The node's port is taken.</exception>

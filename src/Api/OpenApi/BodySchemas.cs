@@ -36,7 +36,11 @@ internal sealed class BodySchemas(
     public static string? NameForFramework(JsonTypeInfo info)
     {
         var type = Nullable.GetUnderlyingType(info.Type) ?? info.Type;
-        var isOurs = type.Assembly == typeof(BodySchemas).Assembly || type.Assembly == typeof(ErrorCode).Assembly;
+
+        // The health routes leave their description to the framework.
+        var isOurs =
+            (type.Assembly == typeof(BodySchemas).Assembly && type.Namespace is not "GrainDb.Silo.Health")
+            || type.Assembly == typeof(ErrorCode).Assembly;
         return isOurs || type == typeof(JsonElement) ? null : OpenApiOptions.CreateDefaultSchemaReferenceId(info);
     }
 

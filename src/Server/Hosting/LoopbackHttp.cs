@@ -2,6 +2,7 @@ using System.Net;
 using GrainDb.Api;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Nodes;
+using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -33,9 +34,10 @@ internal sealed class LoopbackHttp : IHostedLifecycleService, IAsyncDisposable, 
         builder.Services.AddHostFiltering(filter => filter.AllowedHosts = ["localhost", "127.0.0.1"]);
         builder.Services.AddGrainDbApi(OptionsOf(node));
         builder.Services.AddServicesOfNode(node);
+        builder.Services.AddSingleton(NodeReadiness.Of(node));
         _application = builder.Build();
         _application.UseHostFiltering();
-        _application.MapGrainDbApi();
+        _application.MapGrainDbApi().MapLiveAndReady();
         _start = new(() => _application.StartAsync(CancellationToken.None));
     }
 
@@ -65,7 +67,11 @@ internal sealed class LoopbackHttp : IHostedLifecycleService, IAsyncDisposable, 
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        _application.Services.GetRequiredService<NodeReadiness>().MarkDraining();
+        return Task.CompletedTask;
+    }
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

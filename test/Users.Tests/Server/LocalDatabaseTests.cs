@@ -270,6 +270,16 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
         Assert.Equal(HttpStatusCode.BadRequest, refused.StatusCode);
     }
 
+    [Fact]
+    public async Task Http_answers_the_probes_of_the_client()
+    {
+        using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{silo.HttpPort}") };
+        await silo.Db.WaitUntilReadyAsync(Token);
+
+        Assert.Equal("""{"status":"live"}""", await http.GetStringAsync("/health/live", Token));
+        Assert.Equal("""{"status":"ready"}""", await http.GetStringAsync("/health/ready", Token));
+    }
+
     private static async Task<Failure> FailureOfAsync(Func<Task> call) =>
         (await Assert.ThrowsAsync<GrainDbException>(call)).Failure;
 

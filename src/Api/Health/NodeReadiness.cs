@@ -1,5 +1,6 @@
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Silo.Health;
 
@@ -20,6 +21,9 @@ public sealed class NodeReadiness
 
     /// <summary>Whether every node has been ready once.</summary>
     public bool Started => _started;
+
+    /// <summary>For a host that serves one node. Its reasons name no node.</summary>
+    internal static NodeReadiness Of(IServiceProvider node) => new() { _nodes = [("", node)] };
 
     /// <summary>Asks these nodes from now on. Call this before their hosts start.</summary>
     public void Watch(IEnumerable<(string Name, IServiceProvider Services)> nodes) => _nodes = [.. nodes];

@@ -2,8 +2,10 @@ using System.ComponentModel;
 using GrainDb.Api.Access;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.HttpResults;
-using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
+using Microsoft.AspNetCore.Routing;
 
 namespace GrainDb.Silo.Health;
 
@@ -18,6 +20,27 @@ public static class HealthEndpoints
     private const string Replicas = "replicas";
 
     public static void MapHealth(this IEndpointRouteBuilder routes)
+    {
+        var health = routes.MapLiveAndReady();
+        health
+            .MapGet("/startup", Startup)
+            .WithName("GetStartup")
+            .WithSummary("Check startup")
+            .WithDescription("Succeeds once all nodes of this process have been ready.")
+            .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
+        health
+            .MapGet("/may-stop", MayStopAsync)
+            .WithName("GetMayStop")
+            .WithSummary("Check whether a node may stop")
+            .WithDescription(
+                "Succeeds when any one node of the cluster may stop: this process is ready, all nodes are up, and "
+                    + "every range has its voters, which work and keep up. Wait for it between two restarts."
+            )
+            .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
+    }
+
+    /// <summary>The two routes that the client calls. So every host of the API has them.</summary>
+    internal static RouteGroupBuilder MapLiveAndReady(this IEndpointRouteBuilder routes)
     {
         var health = routes
             .MapGroup("/health")
@@ -40,21 +63,7 @@ public static class HealthEndpoints
             )
             .ProducesProblem(StatusCodes.Status400BadRequest)
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
-        health
-            .MapGet("/startup", Startup)
-            .WithName("GetStartup")
-            .WithSummary("Check startup")
-            .WithDescription("Succeeds once all nodes of this process have been ready.")
-            .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
-        health
-            .MapGet("/may-stop", MayStopAsync)
-            .WithName("GetMayStop")
-            .WithSummary("Check whether a node may stop")
-            .WithDescription(
-                "Succeeds when any one node of the cluster may stop: this process is ready, all nodes are up, and "
-                    + "every range has its voters, which work and keep up. Wait for it between two restarts."
-            )
-            .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
+        return health;
     }
 
     /// <summary>The answer of a probe that succeeds while no node runs; null for all other paths.</summary>
