@@ -38,7 +38,7 @@ public sealed partial class Keyspace<T>
     /// <param name="rows">Keys with their values. It holds at most 1 000 of them, or 1 MiB, at a time.</param>
     /// <param name="ttl">Each key disappears this long after its write; null for never.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    /// <returns>The number of rows.</returns>
+    /// <returns>The number of rows, with those that a later row of the same key has replaced.</returns>
     /// <exception cref="GrainDbException">
     /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain. Any other
     /// exception, such as one of the source or of a cancellation, has that number in <c>Data["Stored"]</c>.

@@ -29,7 +29,8 @@ public sealed partial class LocalKeyspace<T>
 
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
     /// <summary>
-    /// Stores any number of rows, one batch after the other, and returns their number. The last row of a key wins.
+    /// Stores any number of rows, one batch after the other, and returns their number. The last row of a key wins, but
+    /// the number includes the rows that it has replaced.
     /// <b>The whole is not atomic.</b>
     /// </summary>
     /// <exception cref="GrainDbException">

@@ -7,7 +7,7 @@ using GrainDb.Client;
 
 namespace GrainDb.Cli.Files;
 
-/// <summary>One <c>--column-type</c>: the cells of a column of CSV become JSON other than strings.</summary>
+/// <summary>One <c>--column-type</c>: what the cells of a column of CSV become in JSON.</summary>
 internal sealed partial class ColumnType
 {
     private readonly string _column;
@@ -18,6 +18,9 @@ internal sealed partial class ColumnType
 
     private ColumnType(string column, string rule, Func<string, string?> convert) =>
         (_column, _rule, _convert) = (column, rule, convert);
+
+    /// <summary>Whether every cell stays the string that it is, also one that <c>--null</c> names.</summary>
+    public bool IsString { get; private init; }
 
     /// <summary>JSON's own form, so that no digit changes. <c>007</c> and <c>1,234</c> would need a guess.</summary>
     [GeneratedRegex(@"\A-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][-+]?[0-9]+)?\z", RegexOptions.None, Timeout.Infinite)]
@@ -40,8 +43,9 @@ internal sealed partial class ColumnType
             ([_, ..] column, "json") => new(column, $"one JSON value of at most {Values.MaxJsonDepth} levels", cell =>
                 Values.IsJson(new Blob(Encoding.UTF8.GetBytes(cell), Connection.JsonType)) ? cell : null
             ),
+            ([_, ..] column, "string") => new(column, "any text", _ => null) { IsString = true },
             _ => throw new VerbException(
-                $"--column-type is '{option}'; it must be COLUMN=number, COLUMN=boolean or COLUMN=json."
+                $"--column-type is '{option}'; it must be COLUMN=number, COLUMN=boolean, COLUMN=json or COLUMN=string."
             ),
         };
     }
@@ -69,9 +73,14 @@ internal sealed partial class ColumnType
         return assigned;
     }
 
+    public static string Trim(string cell) => cell.Trim(' ', '\t', '\r', '\n');
+
     public string ToJson(string cell) =>
-        cell.Trim(' ', '\t', '\r', '\n') is { Length: > 0 } text
+        Trim(cell) is { Length: > 0 } text
             ? _convert(text)
-                ?? throw new VerbException($"The column '{_column}' holds '{Shown.Cut(cell, 40)}'; it must be {_rule}.")
+                ?? throw new VerbException(
+                    $"The column '{_column}' holds '{Shown.Cut(cell, 40)}'; it must be {_rule}. "
+                        + "If that text means null, name it with --null."
+                )
             : "null";
 }

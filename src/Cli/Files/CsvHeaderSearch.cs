@@ -163,6 +163,7 @@ internal sealed class CsvHeaderSearch(SourceText text, RowLayout layout, CsvOpti
         return new(
             $"There is no header with {layout.NeededColumns}{beginning}. Add one, name your key's column with "
                 + $"--key-from, or give --header-line if more than {MaxTitleLines} lines are above it.{limit}"
+                + (layout.IsOwnTable ? "" : " For a table without a key, give --number-rows.")
         );
     }
 

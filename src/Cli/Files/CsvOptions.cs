@@ -10,4 +10,7 @@ internal sealed record CsvOptions
     public int? HeaderLine { get; init; }
 
     public IReadOnlyList<ColumnType> Types { get; init; } = [];
+
+    /// <summary>The texts of cells that mean null.</summary>
+    public IReadOnlyList<string> Nulls { get; init; } = [];
 }

@@ -133,9 +133,14 @@ internal sealed class CsvRecordReader(SourceText text, RowLayout layout, CsvOpti
         {
             var cell = column < cells.Length ? FormulaGuard.Remove(cells[column]) : "";
             if (name.Length > 0)
-                fields.Add(new Field(name, cell) { Typed = types[column]?.ToJson(cell) });
+                fields.Add(ToField(name, cell, types[column]));
         }
 
         return fields;
     }
+
+    private Field ToField(string name, string cell, ColumnType? type) =>
+        type is { IsString: true } ? new(name, cell)
+        : options.Nulls.Contains(ColumnType.Trim(cell), StringComparer.Ordinal) ? new(name, "") { Typed = "null" }
+        : new(name, cell) { Typed = type?.ToJson(cell) };
 }

@@ -15,7 +15,7 @@ internal sealed record Field(string Name, string? Cell, string? Json = null)
     /// </summary>
     public string? Text => Json is ['"', ..] ? Decode(Json) : Cell;
 
-    /// <summary>The cell as JSON, if <c>--column-type</c> names its column.</summary>
+    /// <summary>The cell as JSON, if <c>--column-type</c> names its column or <c>--null</c> its text.</summary>
     public string? Typed { get; init; }
 
     public string Content => Text ?? Json!;

@@ -19,6 +19,8 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
 
     public CsvOptions Csv { get; init; } = new();
 
+    public bool IsOwnTable => layout.IsOwnTable;
+
     /// <summary>How much of the file is read, from 0 to 1.</summary>
     public double Fraction => (double)stream.Position / _length;
 
@@ -28,14 +30,19 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
     /// <summary>Where the file may mean something else than was read, once all rows are read.</summary>
     public IReadOnlyList<string> Warnings { get; private set; } = [];
 
-    /// <summary>
-    /// Copies a pipe to a temporary file, which only this user can read and which disappears when it is closed.
-    /// </summary>
-    public static async Task<Stream> SpoolAsync(Stream pipe, CancellationToken cancellationToken)
+    /// <summary>Creates a file that only this user can read, and that disappears when it is closed.</summary>
+    public static FileStream CreateTemporary()
     {
         var path = Path.GetTempFileName();
         var file = FilesInUse.Repeat(() => new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete));
         FilesInUse.Repeat(() => File.Delete(path));
+        return file;
+    }
+
+    /// <summary>Copies a pipe to a temporary file.</summary>
+    public static async Task<Stream> SpoolAsync(Stream pipe, CancellationToken cancellationToken)
+    {
+        var file = CreateTemporary();
         try
         {
             await pipe.CopyToAsync(file, cancellationToken);
@@ -53,20 +60,21 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
     public IEnumerable<(long Line, Row Row)> Read()
     {
         var isJson = Format is null ? Csv.HeaderLine is null && BeginsLikeJson() : Format == FileOptionTypes.JsonLines;
-        if (isJson && Csv is { HeaderLine: not null } or { Types.Count: > 0 })
+        if (isJson && Csv is { HeaderLine: not null } or { Types.Count: > 0 } or { Nulls.Count: > 0 })
             throw new VerbException(
-                "--header-line and --column-type are for CSV, and the file counts as JSON lines. "
+                "--header-line, --column-type and --null are for CSV, and the file counts as JSON lines. "
                     + "Leave them out, or give --format csv."
             );
         var doubts = new LineWarnings();
         using var text = new SourceText(stream, Encoding);
         IRecordReader reader = isJson ? new JsonLinesReader(text) : new CsvRecordReader(text, layout, Csv, doubts);
         using var records = reader.Read().GetEnumerator();
-        (long Line, Row Row)? last = null;
+        (long Line, Row Row, List<Field> Fields)? last = null;
+        var count = 0L;
         while (Next() is { } row)
         {
-            last = (reader.Line, row);
-            yield return last.Value;
+            last = (reader.Line, row, records.Current.Fields);
+            yield return (reader.Line, row);
         }
 
         RequireUnchanged();
@@ -77,7 +85,7 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
         {
             try
             {
-                return records.MoveNext() ? layout.ToRow(records.Current.Fields, records.Current.Json) : null;
+                return records.MoveNext() ? layout.ToRow(records.Current.Fields, records.Current.Json, ++count) : null;
             }
             catch (VerbException exception)
             {
@@ -102,14 +110,14 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
     private static DateTime? WrittenAt(Stream stream) =>
         stream is FileStream file ? File.GetLastWriteTimeUtc(file.SafeFileHandle) : null;
 
-    private IEnumerable<string> WarnOfContent(IRecordReader reader, (long Line, Row Row)? last)
+    private IEnumerable<string> WarnOfContent(IRecordReader reader, (long Line, Row Row, List<Field> Fields)? last)
     {
         if (layout.Ignored.Count > 0)
             yield return $"ignored {string.Join(", ", layout.Ignored)}. "
                 + "A row has key, value, contentType and expiresAt; --key-from stores all columns.";
-        if (last is not var (line, row))
+        if (last is not var (line, row, fields))
             yield return "the file has no rows.";
-        else if (reader is CsvRecordReader { IsExport: false } && layout.LooksLikeTotal(row))
+        else if (reader is CsvRecordReader { IsExport: false } && layout.LooksLikeTotal(row, fields))
             yield return $"the last row, in line {line}, may be a line of sums. "
                 + $"It counts as data, with the key '{Shown.Key(row.Key.Bytes)}'.";
     }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
@@ -13,10 +14,16 @@ internal sealed class ImportVerb : KeyspaceVerb
         Description = "The file to read. Default: standard input.",
         Arity = ArgumentArity.ZeroOrOne,
     };
-    private readonly Option<string> _keyFrom = OptionTypes.Text(
-        "--key-from",
-        "COLUMN",
-        "For your own table: the column or member with the key. The value is the row as JSON."
+    private readonly Option<string[]> _keyFrom = new("--key-from")
+    {
+        HelpName = "COLUMN",
+        Description =
+            "For your own table: the column or member with the key. The value is the row as JSON. "
+            + "Repeat it for a key like 10248/11.",
+    };
+    private readonly Option<bool> _numberRows = OptionTypes.Flag(
+        "--number-rows",
+        "For your own table without a key: the keys are 0000000001 and so on. With --key-from, they end so."
     );
     private readonly Option<string> _valueFrom = OptionTypes.Text(
         "--value-from",
@@ -39,7 +46,12 @@ internal sealed class ImportVerb : KeyspaceVerb
     private readonly Option<string[]> _columnTypes = new("--column-type")
     {
         HelpName = "COLUMN=TYPE",
-        Description = "For your own CSV table: store a column as number, boolean or json, not as strings. Repeatable.",
+        Description = "For your own CSV table: store a column as number, boolean, json or string. Repeatable.",
+    };
+    private readonly Option<string[]> _nulls = new("--null")
+    {
+        HelpName = "TEXT",
+        Description = "For your own CSV table: store cells with this text, like NA or NULL, as null. Repeatable.",
     };
     private readonly Option<int?> _headerLine = OptionTypes.Count(
         "--header-line",
@@ -79,8 +91,10 @@ internal sealed class ImportVerb : KeyspaceVerb
             var option in new Option[]
             {
                 _keyFrom,
+                _numberRows,
                 _valueFrom,
                 _columnTypes,
+                _nulls,
                 _addPrefix,
                 _dryRun,
                 _strict,
@@ -102,8 +116,7 @@ internal sealed class ImportVerb : KeyspaceVerb
         var expiries = new ExpiryParser(context.Get(_dateFormat), context.Get(_timeZone));
         var layout = new RowLayout(
             ToKey(context, context.Get(_addPrefix)),
-            context.Get(_keyFrom),
-            context.Get(_valueFrom),
+            OwnColumns.Of(context.Get(_keyFrom) ?? [], context.Get(_numberRows), context.Get(_valueFrom)),
             expiries
         );
         var (keyspace, csv) = (KeyspaceName(context), ReadCsvOptions(context, layout));
@@ -124,7 +137,7 @@ internal sealed class ImportVerb : KeyspaceVerb
             Csv = csv,
         };
 
-        var rows = Check(context.Output, file, context.Get(_strict), cancellationToken);
+        var (rows, repeatsKeys) = Check(context.Output, file, context.Get(_strict), cancellationToken);
         if (isDryRun)
         {
             Preview(context.Output, file, cancellationToken);
@@ -133,7 +146,10 @@ internal sealed class ImportVerb : KeyspaceVerb
 
         if (!isEventual)
             await CheckLeasesAsync(context, file, cancellationToken);
-        var importer = new Importer(context.Connection.Client, keyspace, isEventual);
+        using var importer = new Importer(context.Connection.Client, keyspace, isEventual)
+        {
+            Repeated = repeatsKeys ? new() : null,
+        };
         await StoreAsync(context.Output, file, rows, importer, cancellationToken);
         return ExitCode.Success;
     }
@@ -153,40 +169,72 @@ internal sealed class ImportVerb : KeyspaceVerb
     private CsvOptions ReadCsvOptions(VerbContext context, RowLayout layout)
     {
         var types = Array.ConvertAll(context.Get(_columnTypes) ?? [], ColumnType.Parse);
-        if (types.Length > 0 && !layout.IsOwnTable)
-            throw new VerbException("--column-type is for your own table. Give --key-from or --value-from too.");
+        var nulls = context.Get(_nulls) ?? [];
+        if (types.Length + nulls.Length > 0 && !layout.IsOwnTable)
+            throw new VerbException(
+                "--column-type and --null are for your own table. Give --key-from, --number-rows or --value-from too."
+            );
         return new CsvOptions
         {
             Delimiter = FileOptionTypes.ReadDelimiter(context.Get(_delimiter)),
             HeaderLine = context.Get(_headerLine),
             Types = types,
+            Nulls = Array.ConvertAll(nulls, ColumnType.Trim),
         };
     }
 
-    private static long Check(Output output, ImportFile file, bool isStrict, CancellationToken cancellationToken)
+    private static (long Rows, bool RepeatsKeys) Check(
+        Output output,
+        ImportFile file,
+        bool isStrict,
+        CancellationToken cancellationToken
+    )
     {
-        var (rows, repeated) = (0L, new RepeatedKeys());
+        var rows = 0L;
+        string? repetition;
         using (var progress = output.Progress())
+        using (var keys = new RepeatedKeys())
         {
             foreach (var (line, row) in file.Read())
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 progress.Show("checking the file", file.Fraction);
-                repeated.Add(line, row.Key);
+                if (!Importer.Skips(row))
+                    keys.Add(line, row.Key);
                 rows++;
             }
+
+            repetition = Describe(keys.Count(cancellationToken), file, cancellationToken);
         }
 
         if (file.SkippedLines > 0)
             output.Note($"Skipped {Shown.Count(file.SkippedLines, "line")} above the header.");
-        var warnings = repeated.Warning is null ? file.Warnings : [.. file.Warnings, repeated.Warning];
+        var warnings = repetition is null ? file.Warnings : [.. file.Warnings, repetition];
         foreach (var warning in warnings)
             output.Note($"Warning: {warning}");
         if (isStrict && warnings.Count > 0)
             throw new VerbException(
                 $"--strict refuses the file for {Shown.Count(warnings.Count, "warning")}. Nothing is stored."
             );
-        return rows;
+        return (rows, repetition is not null);
+    }
+
+    /// <summary>Only hashes were kept, so this reads the file again as far as the key that it names.</summary>
+    private static string? Describe(Repetitions repeated, ImportFile file, CancellationToken cancellationToken)
+    {
+        if (repeated.Rows == 0)
+            return null;
+        foreach (var (line, row) in file.Read())
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (line == repeated.ReplacedLine)
+                return $"line {repeated.FirstLine} repeats the key '{Shown.Cut(Shown.Key(row.Key.Bytes))}' "
+                    + $"of line {line}. The last row of each key wins, "
+                    + $"so later rows replace {Shown.Count(repeated.Rows, "row")} of the file."
+                    + (file.IsOwnTable ? " To keep all, add another --key-from, or --number-rows." : "");
+        }
+
+        throw new UnreachableException("Read refuses a file that has changed.");
     }
 
     private static void Preview(Output output, ImportFile file, CancellationToken cancellationToken)
@@ -245,6 +293,7 @@ internal sealed class ImportVerb : KeyspaceVerb
         {
             output.Note(
                 $"Stopped at line {importer.BatchLine}, with {Shown.Count(importer.Imported, "row")} stored before it. "
+                    + (importer.Repeated is null ? "" : "That counts rows which later ones have replaced. ")
                     + "You can import the file again."
             );
             if (exception is GrainDbException { Outcome: Outcome.NotApplied } refused && importer.MayHaveStored)
@@ -252,6 +301,18 @@ internal sealed class ImportVerb : KeyspaceVerb
             throw;
         }
 
+        Summarize(output, importer, cancellationToken);
+    }
+
+    private static void Summarize(Output output, Importer importer, CancellationToken cancellationToken)
+    {
+        var replaced = importer.Repeated?.Count(cancellationToken).Rows ?? 0;
+        var keys = importer.Imported - replaced;
+        var summary =
+            replaced == 0
+                ? $"Imported {Shown.Count(keys, "row")}."
+                : $"Imported {keys} of {importer.Imported} rows. "
+                    + $"Later rows with the same key replaced the other {replaced}.";
         var skipped = importer.Expired > 0 ? $" Skipped {Shown.Count(importer.Expired, "expired row")}." : "";
         if (importer.Leased > 0)
             skipped += $" Skipped {Shown.Count(importer.Leased, "row")} with a lease.";
@@ -261,8 +322,10 @@ internal sealed class ImportVerb : KeyspaceVerb
                 importer.Imported,
                 importer.Expired,
                 importer.Leased,
+                replaced,
+                keys,
             },
-            $"Imported {Shown.Count(importer.Imported, "row")}.{skipped}"
+            summary + skipped
         );
     }
 }

@@ -8,7 +8,7 @@ namespace GrainDb.Cli.Files;
 /// Stores rows in batches. One batch follows the other, so the last row of a key wins, and after a failure a known part
 /// of the file is stored.
 /// </summary>
-internal sealed class Importer(GrainDbClient client, string keyspace, bool isEventual)
+internal sealed class Importer(GrainDbClient client, string keyspace, bool isEventual) : IDisposable
 {
     public const int MaxBatchRows = RowBatch<Key, Row>.MaxRows;
 
@@ -18,6 +18,10 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
 
     private readonly RowBatch<Key, Row> _batch = new();
 
+    /// <summary>Counts anew what the check of the file has counted, because rows can expire between the two.</summary>
+    public RepeatedKeys? Repeated { get; init; }
+
+    /// <summary>The rows that were written, with those that a later row has replaced.</summary>
     public long Imported { get; private set; }
 
     /// <summary>Rows that were left out because their expiry has passed.</summary>
@@ -33,6 +37,9 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
     public bool MayHaveStored => Imported > 0 || (isEventual && _batch.Count > 1);
 
     public static bool HasExpired(Row row) => row.ExpiresAt <= DateTimeOffset.UtcNow;
+
+    /// <summary>Whether a row is left out, and so replaces nothing.</summary>
+    public static bool Skips(Row row) => HasExpired(row) || row.LeaseDigest is not null;
 
     /// <summary>Whether the batch must be flushed before it takes this row.</summary>
     public bool IsFullFor(Row row) => _batch.IsFullFor(BytesOf(row));
@@ -54,6 +61,7 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
         }
 
         _batch.Add(row.Key, row, BytesOf(row));
+        Repeated?.Add(line, row.Key);
     }
 
     public async Task FlushAsync(CancellationToken cancellationToken)
@@ -64,6 +72,8 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
         Imported += _batch.Count;
         _batch.Clear();
     }
+
+    public void Dispose() => Repeated?.Dispose();
 
     private static int BytesOf(Row row) => row.Key.Bytes.Length + row.Value!.Value.Bytes.Length;
 

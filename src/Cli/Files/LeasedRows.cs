@@ -48,7 +48,7 @@ internal sealed class LeasedRows(Connection connection, string keyspace)
         {
             cancellationToken.ThrowIfCancellationRequested();
             progress.Show("looking for keys with a lease", file.Fraction);
-            if (Importer.HasExpired(row) || row.LeaseDigest is not null)
+            if (Importer.Skips(row))
                 continue;
             if (unread.IsFullFor(row.Key.Bytes.Length))
                 await ReadAsync(unread, cancellationToken);

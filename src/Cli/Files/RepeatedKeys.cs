@@ -1,33 +1,101 @@
-using GrainDb.Cli.Printing;
+using System.IO.Hashing;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using GrainDb.Client;
 
 namespace GrainDb.Cli.Files;
 
 /// <summary>
-/// Finds the first row that replaces an earlier one, as after a wrong <c>--key-from</c>, or where a spreadsheet has
-/// rounded long numbers. It remembers only recent keys, so that memory does not grow with the file.
+/// Counts the rows that replace an earlier one, as after a wrong <c>--key-from</c>, or where a spreadsheet has rounded
+/// long numbers. It sorts hashes of the keys, and those of a large file in a temporary file: an external merge sort.
 /// </summary>
-internal sealed class RepeatedKeys
+/// <param name="runLength">How many rows it sorts in memory. Each such run needs 3 KiB for the merge.</param>
+internal sealed class RepeatedKeys(int runLength = 1 << 18) : IDisposable
 {
-    private const int RememberedKeys = 10_000;
+    private const int RowsPerRead = 128;
 
-    private readonly Dictionary<Key, long> _lines = [];
-    private readonly Queue<Key> _order = [];
+    private static readonly int RowBytes = Unsafe.SizeOf<HashedRow>();
+    private static readonly Comparer<HashedRow> Order = Comparer<HashedRow>.Create(
+        (left, right) => (left.High, left.Low, left.Line).CompareTo((right.High, right.Low, right.Line))
+    );
 
-    public string? Warning { get; private set; }
+    private readonly List<HashedRow> _newest = [];
+    private FileStream? _runs;
 
     public void Add(long line, Key key)
     {
-        if (!_lines.TryAdd(key, line))
-        {
-            Warning ??=
-                $"line {line} repeats the key '{Shown.Cut(Shown.Key(key.Bytes))}' of line {_lines[key]}. "
-                + "The last row of each key wins.";
+        // Among 10^12 keys, two share a hash of 128 bits with a chance of 10^-15.
+        var hash = XxHash128.HashToUInt128(key.Bytes.Span);
+        _newest.Add(new((ulong)(hash >> 64), (ulong)hash, line));
+        if (_newest.Count < runLength)
             return;
+        _newest.Sort(Order);
+        (_runs ??= ImportFile.CreateTemporary()).Write(MemoryMarshal.AsBytes(CollectionsMarshal.AsSpan(_newest)));
+        _newest.Clear();
+    }
+
+    /// <summary>Call it after the last <see cref="Add"/>.</summary>
+    public Repetitions Count(CancellationToken cancellationToken)
+    {
+        var found = default(Repetitions);
+        HashedRow? firstOfKey = null;
+        foreach (var row in Merge())
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (firstOfKey is not { } first || (first.High, first.Low) != (row.High, row.Low))
+                firstOfKey = row;
+            else if (found.Rows == 0 || row.Line < found.FirstLine)
+                found = new(found.Rows + 1, row.Line, first.Line);
+            else
+                found = found with { Rows = found.Rows + 1 };
         }
 
-        _order.Enqueue(key);
-        if (_order.Count > RememberedKeys)
-            _lines.Remove(_order.Dequeue());
+        return found;
     }
+
+    public void Dispose() => _runs?.Dispose();
+
+    /// <summary>All rows by their hashes, and those of one key by their lines.</summary>
+    private IEnumerable<HashedRow> Merge()
+    {
+        _newest.Sort(Order);
+        var heads = new PriorityQueue<IEnumerator<HashedRow>, HashedRow>(Order);
+        Advance(_newest.GetEnumerator());
+        for (var start = 0L; start < _runs?.Length; start += (long)runLength * RowBytes)
+            Advance(ReadRun(start).GetEnumerator());
+        while (heads.TryDequeue(out var run, out var row))
+        {
+            yield return row;
+            Advance(run);
+        }
+
+        void Advance(IEnumerator<HashedRow> run)
+        {
+            if (run.MoveNext())
+                heads.Enqueue(run, run.Current);
+        }
+    }
+
+    private IEnumerable<HashedRow> ReadRun(long start)
+    {
+        var rows = new HashedRow[RowsPerRead];
+        for (var read = 0; read < runLength; read += RowsPerRead)
+        {
+            var count = Math.Min(RowsPerRead, runLength - read);
+            _runs!.Position = start + ((long)read * RowBytes);
+            _runs.ReadExactly(MemoryMarshal.AsBytes(rows.AsSpan(0, count)));
+            for (var index = 0; index < count; index++)
+                yield return rows[index];
+        }
+    }
+
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct HashedRow(ulong High, ulong Low, long Line);
 }
+
+/// <summary>The rows of a file whose key an earlier row has too.</summary>
+/// <param name="Rows">Their number, which is also that of the rows that they replace.</param>
+/// <param name="FirstLine">The line of the first of them.</param>
+/// <param name="ReplacedLine">The line of the row that this one replaces.</param>
+[StructLayout(LayoutKind.Auto)]
+internal readonly record struct Repetitions(long Rows, long FirstLine, long ReplacedLine);

@@ -13,7 +13,20 @@ internal sealed class RowDoubts(CsvHeader header, RowLayout layout, CsvOptions o
     private bool _isFirstRow = true;
     private long _lineAfterLoneReturn;
 
-    public void CheckHeader() => CheckSpannedLines(header.Record);
+    /// <summary>Whether the header is only the first line with several cells, as a title or a row can be.</summary>
+    private bool IsHeaderGuessed => layout.TakesAnyHeader && options.HeaderLine is null;
+
+    public void CheckHeader()
+    {
+        CheckSpannedLines(header.Record);
+        if (IsHeaderGuessed && Array.Find(header.Names, LooksLikeData) is { } name)
+            warnings.Add(
+                "header",
+                header.Record.Line,
+                $"counts as the header, but '{Shown.Cut(name, 40)}' looks like data. "
+                    + "Add a header if the file has none, or name its line with --header-line."
+            );
+    }
 
     public void Check(CsvRecord row)
     {
@@ -27,6 +40,9 @@ internal sealed class RowDoubts(CsvHeader header, RowLayout layout, CsvOptions o
             CheckCell(row.Line, column, row.Cells[column]);
         _isFirstRow = false;
     }
+
+    /// <summary>A number, a date or an amount.</summary>
+    private static bool LooksLikeData(string cell) => cell.Any(char.IsAsciiDigit) && !cell.Any(char.IsLetter);
 
     /// <summary>
     /// A quote that was meant as text opens a cell, and a later one, as in <c>7"</c>, closes it. The rows between them
@@ -86,7 +102,7 @@ internal sealed class RowDoubts(CsvHeader header, RowLayout layout, CsvOptions o
 
     private string? DescribeOtherThanData(CsvRecord row)
     {
-        if (_isFirstRow && options.HeaderLine is null && layout.IsHeader(row.Cells))
+        if (_isFirstRow && options.HeaderLine is null && MayBeHeader(row))
             return $"a header too. Say which it is with --header-line {header.Record.Line} or {row.Line}.";
         if (_isFirstRow && row.Filled.All(cell => cell.Length > 2 && !cell.AsSpan().ContainsAnyExcept("-=:+ ")))
             return "a rule below the header.";
@@ -101,6 +117,10 @@ internal sealed class RowDoubts(CsvHeader header, RowLayout layout, CsvOptions o
             return "another header. The columns keep the order of the first.";
         return null;
     }
+
+    /// <summary>A title like "Sales, by region" has spaces after its commas, unlike the header.</summary>
+    private bool MayBeHeader(CsvRecord row) =>
+        layout.IsHeader(row.Cells) && (!IsHeaderGuessed || (header.Trims && !row.IsSpaced));
 
     private void CheckCell(long line, int column, string cell)
     {

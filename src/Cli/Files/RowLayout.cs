@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -15,34 +16,40 @@ namespace GrainDb.Cli.Files;
 /// it writes.
 /// </summary>
 /// <param name="prefix">Goes before every key.</param>
-/// <param name="keyFrom">
-/// The field of the key in a user's own table. If it and <paramref name="valueFrom"/> are null, the fields are those of
-/// an export.
-/// </param>
-/// <param name="valueFrom">The field of the value in a user's own table; null for the whole record as JSON.</param>
+/// <param name="own">Of a user's own table; null if the fields are those of an export.</param>
 /// <param name="expiries">Reads <c>expiresAt</c>.</param>
-internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? valueFrom, ExpiryParser expiries)
+internal sealed partial class RowLayout(Key prefix, OwnColumns? own, ExpiryParser expiries)
 {
     private const int MaxKeyBytes = 4096;
     private const int MaxTypeLength = 255;
     private const int MaxDaysToLive = 3650;
     private const int MaxIgnoredNames = 20;
 
+    /// <summary>Padded, so that keys sort as their rows do. The width is the same for a file that grows.</summary>
+    private const string RowNumberFormat = "D10";
+
     private static readonly JsonWriterOptions Readable = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    private readonly string? _keyFrom = keyFrom ?? (valueFrom is null ? null : "key");
-
     /// <summary>The first names of fields that had content and mean nothing here.</summary>
     public HashSet<string> Ignored { get; } = [];
 
     /// <summary>Whether the user names the columns, and they are not those of an export.</summary>
-    public bool IsOwnTable => _keyFrom is not null;
+    public bool IsOwnTable => own is not null;
+
+    /// <summary>Whether no name tells the header from a title or a row.</summary>
+    public bool TakesAnyHeader => own is { InHeader: [] };
 
     public string NeededColumns =>
-        _keyFrom is null ? "the columns key and value" : $"the column '{_keyFrom}' and at least one other";
+        own?.InHeader switch
+        {
+            null => "the columns key and value",
+            [] => "at least two columns",
+            [var only] => $"the column '{only}' and at least one other",
+            var all => $"the columns '{string.Join("' and '", all)}'",
+        };
 
     [GeneratedRegex(
         @"\A[-!#$%&'*+.^_`|~0-9A-Za-z]+/[-!#$%&'*+.^_`|~0-9A-Za-z]+ *(?:;[ -~]*)?\z",
@@ -55,27 +62,32 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
     public bool IsHeader(string[] names)
     {
         var normal = names.Where(name => !string.IsNullOrWhiteSpace(name)).Select(Field.Normalize).ToList();
-        return _keyFrom is null
+        return own is null
             ? normal.Exists(name => name is "key" or "key64")
                 && normal.Exists(name => name is "value" or "value64" or "json")
-            : normal.Count > 1 && normal.Contains(Field.Normalize(_keyFrom));
+            : normal.Count > 1 && own.InHeader.All(name => normal.Contains(Field.Normalize(name)));
     }
 
-    /// <summary>Whether a row has the key that spreadsheets give to their line of sums.</summary>
-    public bool LooksLikeTotal(Row row) =>
-        Field.Normalize(Encoding.UTF8.GetString(row.Key.Bytes.Span[prefix.Bytes.Length..])).TrimEnd(':')
-            is "total"
-                or "totals"
-                or "grandtotal"
-                or "sum";
-
-    public Row ToRow(List<Field> fields, string? json)
+    /// <summary>Whether a row has the name that spreadsheets give to their line of sums.</summary>
+    public bool LooksLikeTotal(Row row, List<Field> fields)
     {
-        var (key, value, expiresAt) = _keyFrom is null
+        var name = own switch
+        {
+            null => Encoding.UTF8.GetString(row.Key.Bytes.Span[prefix.Bytes.Length..]),
+            { Keys: [var first, ..] } => Find(fields, first).Content,
+            _ => fields[0].Content,
+        };
+        return Field.Normalize(name).TrimEnd(':') is "total" or "totals" or "grandtotal" or "sum";
+    }
+
+    /// <param name="fields">Of the record.</param>
+    /// <param name="json">The whole record as the file has it; null in CSV.</param>
+    /// <param name="number">Its place among the rows, from 1.</param>
+    public Row ToRow(List<Field> fields, string? json, long number)
+    {
+        var (key, value, expiresAt) = own is null
             ? ReadExported(fields)
-            : (KeyOf(Find(fields, _keyFrom)), ReadOwnValue(fields, json), null);
-        if (key.Length == 0)
-            throw new VerbException($"The row has no key: '{_keyFrom}' is empty.");
+            : (ReadOwnKey(own, fields, number), ReadOwnValue(own, fields, json), null);
         if (prefix.Bytes.Length + key.Length > MaxKeyBytes)
             throw new VerbException(
                 $"The key has {prefix.Bytes.Length + key.Length} bytes; the limit is {MaxKeyBytes}."
@@ -103,12 +115,24 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
     private static bool IsLease(Field field) => !field.IsEmpty && Field.Normalize(field.Name) == "leasedigest";
 
     /// <summary>Throws as <see cref="ToRow"/> does, and adds nothing to <see cref="Ignored"/>.</summary>
-    public void Check(List<Field> fields) => new RowLayout(prefix, _keyFrom, valueFrom, expiries).ToRow(fields, null);
+    public void Check(List<Field> fields) => new RowLayout(prefix, own, expiries).ToRow(fields, json: null, number: 1);
 
-    private Blob ReadOwnValue(List<Field> fields, string? json)
+    private static byte[] ReadOwnKey(OwnColumns own, List<Field> fields, long number)
     {
-        if (valueFrom is not null)
-            return ValueOf(Find(fields, valueFrom));
+        var parts = own.Keys.Select(name =>
+            KeyTextOf(Find(fields, name)) is { Length: > 0 } part
+                ? part
+                : throw new VerbException($"The row has no key: '{name}' is empty or null.")
+        );
+        if (own.NumbersRows)
+            parts = parts.Append(number.ToString(RowNumberFormat, CultureInfo.InvariantCulture));
+        return Encoding.UTF8.GetBytes(string.Join('/', parts));
+    }
+
+    private static Blob ReadOwnValue(OwnColumns own, List<Field> fields, string? json)
+    {
+        if (own.Value is not null)
+            return ValueOf(Find(fields, own.Value));
         return new Blob(json is null ? ToObject(fields) : Encoding.UTF8.GetBytes(json), Connection.JsonType);
     }
 
@@ -151,7 +175,8 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
         var key = Given("key64") is { } key64 ? Values.FromBase64(key64.Content, "key64") : KeyOf(Given("key"));
         if (key.Length == 0)
             throw new VerbException(
-                "The row has no key. If another column or member has it, name that with --key-from."
+                "The row has no key. If another column or member has it, name that with --key-from. "
+                    + "If none has, give --number-rows."
             );
         if (Given("key") is { } text && !key.AsSpan().SequenceEqual(KeyOf(text)))
             throw new VerbException("key and key64 name different keys. Keep one.");
@@ -195,14 +220,16 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
             _ => throw new VerbException($"The row has '{name}' twice."),
         };
 
-    private static byte[] KeyOf(Field? field) =>
+    private static byte[] KeyOf(Field? field) => Encoding.UTF8.GetBytes(KeyTextOf(field));
+
+    private static string KeyTextOf(Field? field) =>
         field switch
         {
-            null or { IsEmpty: true } => [],
+            null or { IsEmpty: true } => "",
             { Json: ['{' or '[', ..] } => throw new VerbException(
                 $"The key is {Shown.Cut(field.Content)}; it must be a string or a number."
             ),
-            _ => Encoding.UTF8.GetBytes(field.Content),
+            _ => field.Content,
         };
 
     private static Blob ValueOf(Field field) =>

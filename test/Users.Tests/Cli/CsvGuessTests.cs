@@ -36,6 +36,8 @@ public sealed class CsvGuessTests(CliCluster fixture)
     [InlineData("id,phone\n1,'+49 30\n", Own, "line 2 loses the first apostrophe")]
     [InlineData("key,value\na,1\nTotal,1\n", "", "in line 3, may be a line of sums")]
     [InlineData("key,value\na,1\na,2\n", "", "line 3 repeats the key")]
+    [InlineData("Ada,1815\nBob,1990\n", "--number-rows", "line 1 counts as the header, but '1815' looks like data")]
+    [InlineData("name,n\nAda,1\nTotal,1\n", "--number-rows", "in line 3, may be a line of sums")]
     [InlineData("key,value,ttl\na,1,1h\n", "", "ignored ttl")]
     [InlineData("key,value\n", "", "no rows")]
     public async Task A_doubt_is_one_warning_and_strict_refuses_it(string file, string options, params string[] parts)
@@ -124,7 +126,7 @@ public sealed class CsvGuessTests(CliCluster fixture)
         var rows = Enumerable.Range(0, 1000).Select(i => $"k{i},\"{new string('x', 2000)}\"\n");
         using var file = new MemoryStream(Encoding.UTF8.GetBytes($"key,value\n{string.Concat(rows)}"));
         using var text = new SourceText(file, encoding: null);
-        var layout = new RowLayout(default, null, null, new ExpiryParser(null, null));
+        var layout = new RowLayout(default, null, new ExpiryParser(null, null));
 
         var before = GC.GetAllocatedBytesForCurrentThread();
         Assert.NotNull(new CsvHeaderSearch(text, layout, new CsvOptions(), new LineWarnings()).Find());

@@ -134,7 +134,7 @@ public sealed class CsvPropertyTests
     private static ImportFile Open(string text, Dialect dialect) =>
         new(
             new MemoryStream([.. dialect.Encoding.Preamble, .. dialect.Encoding.GetBytes(text)]),
-            new RowLayout(default, "id", null, new ExpiryParser(null, null))
+            new RowLayout(default, new(["id"], NumbersRows: false, Value: null), new ExpiryParser(null, null))
         );
 
     private sealed record Dialect(

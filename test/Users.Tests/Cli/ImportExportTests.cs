@@ -90,10 +90,14 @@ public sealed class ImportExportTests(CliCluster fixture) : IDisposable
             .SucceedsAsync("import");
         var export = await _user.SucceedsAsync("export", "--prefix", "many/");
 
-        Assert.Equal(["Imported 5102 rows. Skipped 1 expired row."], import.Lines);
+        Assert.Equal(
+            ["Imported 5100 of 5102 rows. Later rows with the same key replaced the other 2. Skipped 1 expired row."],
+            import.Lines
+        );
         Assert.Equal(Enumerable.Range(1, 5099).Select(i => $"{i}").Prepend("last"), export.Members("value"));
         Assert.Equal(
-            "Warning: line 5102 repeats the key 'many/0000' of line 2. The last row of each key wins.\n",
+            "Warning: line 5102 repeats the key 'many/0000' of line 2. The last row of each key wins, "
+                + "so later rows replace 2 rows of the file.\n",
             import.Errors + export.Errors
         );
     }

@@ -153,7 +153,7 @@ public sealed class SavedFileTests
 
         Assert.Equal(
             rows,
-            new ImportFile(file, new RowLayout(default, null, null, new ExpiryParser(null, null)))
+            new ImportFile(file, new RowLayout(default, null, new ExpiryParser(null, null)))
                 .Read()
                 .Select(found => found.Row)
         );
