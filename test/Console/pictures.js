@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Tab, WIDTHS } from './support/browser.js';
 import { ARTIFACTS, ROOT } from './support/cluster.js';
-import { loseRegion } from './support/sample.js';
+import { loadIssues, loseRegion } from './support/sample.js';
 import { browser, cluster, start, startRegions, stop } from './support/scenario.js';
 
 const LOAD_SECONDS = 20;
@@ -52,6 +52,7 @@ async function oneRegion() {
     await shoot(tab, 'plan');
     await tab.button('Discard').click();
 
+    await loadIssues(cluster, 'issues/', 120);
     await cluster.kill('node3');
     await tab.visit('overview');
     await load();
@@ -62,6 +63,7 @@ async function oneRegion() {
         ['range', 'ranges', { id: 7 }],
         ['ring', 'ring', { key: 'x' }],
         ['keys', 'keys', { keyspace: 'shop', prefix: 'prices/', key: 'prices/apple' }],
+        ['table', 'keys', { prefix: 'issues/' }],
         ['siblings', 'keys', { keyspace: 'carts', key: 'ada' }],
         ['leases', 'leases'],
         ['sagas', 'sagas'],
@@ -77,6 +79,7 @@ async function oneRegion() {
         [],
     );
     copyFileSync(join(ARTIFACTS, 'overview-1600-light.png'), join(ROOT, 'docs/console.png'));
+    copyFileSync(join(ARTIFACTS, 'table-1600-light.png'), join(ROOT, 'docs/console-table.png'));
 }
 
 async function threeRegions() {

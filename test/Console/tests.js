@@ -7,6 +7,7 @@ import { logicCases } from './cases/logic.js';
 import { proxyCases } from './cases/proxy.js';
 import { regionCases } from './cases/regions.js';
 import { sagaCases } from './cases/sagas.js';
+import { tableCases } from './cases/table.js';
 import { start, startLazily, startRegions, startWeighted } from './support/scenario.js';
 
 describe('without a browser', logicCases);
@@ -14,6 +15,7 @@ describe('in Chromium', () => {
     startLazily(start);
     accessCases();
     keyCases();
+    tableCases();
     sagaCases();
     proxyCases();
     clusterCases(); // last, because it kills the nodes

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { bytesOf, nameOf } from '../../../src/Api/Console/base/bytes.js';
-import { indent, parseKeeping, pretty, readable } from '../../../src/Api/Console/base/json.js';
+import { indent, membersOf, parseKeeping, pretty, readable } from '../../../src/Api/Console/base/json.js';
 import { byAttention, healthOf } from '../../../src/Api/Console/cluster/health.js';
 import { addReading, METRIC } from '../../../src/Api/Console/cluster/metrics.js';
 import { verdictOf } from '../../../src/Api/Console/cluster/verdict.js';
@@ -15,6 +15,21 @@ export function logicCases() {
         for (const [stored, shown] of shared.readable) assert.equal(readable(stored), shown);
         assert.equal(pretty('\ufeff["\\u00FC"]'), '[\n  "ü"\n]');
         assert.equal(pretty('["\\u00FC", "cut'), '["ü", "cut');
+    });
+
+    test('the members of an object keep their digits and their order, wherever the text is cut', () => {
+        const json = String.raw`{ "b": 9007199254740993, "1": {"x": [1, "},"]}, "\u0061": "q\":", "b": 1.50 }`;
+        assert.deepEqual(
+            [...membersOf(json)],
+            [
+                ['b', '1.50'],
+                ['1', '{"x":[1,"},"]}'],
+                ['a', String.raw`"q\":"`],
+            ],
+        );
+        assert.deepEqual([...membersOf(json.slice(0, 12))], [['b', '90071…']]);
+        for (let length = 1; length < json.length; length++) assert.ok(membersOf(json.slice(0, length)));
+        for (const other of ['[{"a":1}]', '"{"', '', '{:', '{a:1}', '{"\\x":1']) assert.equal(membersOf(other), null);
     });
 
     test('a range has the health that the verb gives it', () => {

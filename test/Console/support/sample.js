@@ -68,6 +68,35 @@ export async function loadSample(cluster) {
     await startTrip(cluster, 'trip-4712', 'waiting');
 }
 
+/** The issues of a tracker, in the keyspace "default". */
+export function loadIssues(cluster, prefix, count) {
+    const titles = [
+        'Login fails with a plus in the address',
+        'Export the list as CSV',
+        'Dark mode forgets its setting',
+        'Search finds closed issues first, although the filter says that only open ones are wanted',
+        'Typo on the start page',
+        'Escape <script> in comments',
+        'Slow start after an update',
+    ];
+    const writes = Array.from({ length: count }, (_, index) => ({
+        put: {
+            keyspace: 'default',
+            key: prefix + String(index + 1).padStart(4, '0'),
+            json: {
+                title: titles[index % titles.length],
+                status: index % 3 ? 'open' : 'closed',
+                assignee: ['ada', 'grace', null, 'linus', 'ada'][index % 5],
+                votes: (index * 37) % 120,
+                labels: [['bug'], ['idea', 'ui'], [], ['bug', 'search']][index % 4],
+                created: new Date(Date.UTC(2027, 0, 4 + index, 9)).toISOString().slice(0, 10),
+                body: 'Steps to reproduce',
+            },
+        },
+    }));
+    return cluster.call('POST', '/v1/transact', { writes });
+}
+
 /** Keyspaces at home in eu, us and ap. Returns when the catalog can outlive each region, and all readers follow. */
 export async function loadRegionSample(cluster) {
     await until(async () =>

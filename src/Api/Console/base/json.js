@@ -68,6 +68,34 @@ export function indent(text) {
     return result;
 }
 
+/**
+ * The members of an object by their names, each as JSON without white space; null for any other value. Of repeated
+ * names the last counts, as in a query. The text may be cut anywhere: its last member then ends with "…".
+ */
+export function membersOf(text) {
+    if (!/^\s*\{/.test(text)) return null;
+    const members = new Map();
+    let depth = 0,
+        name = null,
+        value = '',
+        previous;
+    for (const { token } of tokens(text)) {
+        if (depth === 1 && (token === ',' || token === '}')) {
+            if (name !== null) members.set(name, value);
+            [name, value] = [null, ''];
+        } else if (name !== null) {
+            value += token;
+        } else if (depth === 1 && token === ':') {
+            if (!previous.startsWith('"') || !isJson(previous)) return null;
+            name = JSON.parse(previous);
+        }
+        if (opens(token)) depth++;
+        if (closes(token)) depth--;
+        previous = token;
+    }
+    return name === null ? members : members.set(name, `${value}…`);
+}
+
 /** Parses JSON, but gives the members with one of the names as their source text. */
 export function parseKeeping(text, names) {
     const quoted = names.map(name => `"${name}"`);

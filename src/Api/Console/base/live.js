@@ -18,8 +18,8 @@ let render;
  */
 export function watch(id, load = () => get(id), { polls = true, pause = 0, revision = null } = {}) {
     used.add(id);
-    if (!sources.has(id)) sources.set(id, { load, polls, pause, state: {} });
-    const source = sources.get(id);
+    if (!sources.has(id)) sources.set(id, { polls, pause, state: {} });
+    const source = Object.assign(sources.get(id), { load });
     if (source.revision !== revision) {
         source.revision = revision;
         reload(source);

@@ -1,12 +1,13 @@
-// The page of keys: a search, the tree, and the chosen key beside it.
+// The page of keys: a search, the tree, and beside it the table of its values or the chosen key.
 import { h } from '../base/dom.js';
 import { go, link } from '../base/route.js';
-import { card, empty, field, form, heading, loaded, tabs, text } from '../base/widgets.js';
+import { empty, field, form, heading, loaded, tabs, text, to } from '../base/widgets.js';
 import { entryCards } from './entry.js';
 import { indexesCard } from './indexes.js';
-import { matchesCard } from './matches.js';
+import { matches } from './matches.js';
 import { watchKeyspaces } from './store.js';
-import { treeCard } from './tree.js';
+import { valuesCard } from './table.js';
+import { tree } from './tree.js';
 
 export const keysPage = parameters =>
     loaded(watchKeyspaces(), keyspaces => {
@@ -30,17 +31,23 @@ export const keysPage = parameters =>
         ];
     });
 
-const browser = (description, parameters) => [
-    searchForm(description.family === 'strong', parameters),
-    h(
-        'div.browser',
-        parameters.where ? matchesCard(parameters) : treeCard(description, parameters),
-        parameters.key
-            ? h('div.stack.chosen', entryCards(description, parameters))
-            : card('Value', empty('Choose a key, or type its name above.')),
-    ),
-    description.family === 'strong' && indexesCard(parameters.keyspace),
-];
+function browser(description, parameters) {
+    const { keyspace, prefix, where, asOf, start, cursor, key } = parameters;
+    const { list, rows, pager } = where ? matches(parameters) : tree(description, parameters);
+    const isStrong = description.family === 'strong';
+    const back = to('keys', { keyspace, prefix, where, asOf, start, cursor }, 'Back to the table');
+    return [
+        searchForm(isStrong, parameters),
+        h(
+            'div.browser',
+            list,
+            key
+                ? h('div.stack.chosen', isStrong && h('p', back), entryCards(description, parameters))
+                : valuesCard(keyspace, rows, pager),
+        ),
+        isStrong && indexesCard(keyspace),
+    ];
+}
 
 function searchForm(isStrong, { keyspace, key, prefix, where, asOf }) {
     function search({ typed, filter, moment, wants }) {

@@ -11,12 +11,15 @@ const MAX_SCANS = 20;
 const scan = (keyspace, query) =>
     get(withQuery(path`/v1/kv/${keyspace}`, { keysOnly: true, limit: PAGE_KEYS, ...query }));
 
-/** A key, or the folder below the prefix in which it lies. */
-function childOf(prefix, row) {
-    const key = bytesIn(row, 'key');
-    const end = key.indexOf(SEPARATOR, prefix.length) + 1;
-    return end > 0 ? { bytes: key.slice(0, end), isFolder: true } : { bytes: key, isFolder: false };
-}
+/** For each row of a page: its key, or the folder below the prefix in which it lies. */
+const childrenOf = (prefix, page) =>
+    page.items.map(row => {
+        const key = bytesIn(row, 'key');
+        const end = key.indexOf(SEPARATOR, prefix.length) + 1;
+        return end > 0
+            ? { bytes: key.slice(0, end), isFolder: true }
+            : { bytes: key, isFolder: false, version: row.version, readAt: page.readTimestamp };
+    });
 
 const distinct = children =>
     [...new Map(children.map(child => [nameOf(child.bytes), child])).values()].sort((left, right) =>
@@ -28,7 +31,7 @@ export async function listLevel({ name, partitioning }, prefix, { asOf, start, c
     if (partitioning === 'hash') {
         const page = await scan(name, { prefix64: toBase64(prefix), asOf, cursor });
         return {
-            children: distinct(page.items.map(row => childOf(prefix, row))),
+            children: distinct(childrenOf(prefix, page)),
             next: page.cursor && { cursor: page.cursor },
         };
     }
@@ -37,7 +40,7 @@ export async function listLevel({ name, partitioning }, prefix, { asOf, start, c
     let next = { start: start ?? toBase64(prefix), cursor };
     for (let scans = 0; next && scans < MAX_SCANS && children.length < PAGE_KEYS; scans++) {
         const page = await scan(name, { start64: next.start, end64: toBase64(end), asOf, cursor: next.cursor });
-        const found = page.items.map(row => childOf(prefix, row));
+        const found = childrenOf(prefix, page);
         children = distinct([...children, ...found]);
         // Keys are in order here, so the next scan can jump over the rest of a folder.
         next =

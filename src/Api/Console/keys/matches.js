@@ -34,40 +34,39 @@ async function readPage({ keyspace, prefix, asOf, cursor }, condition) {
     return (await request('POST', path`/v1/query/${keyspace}`, { headers, body })).json();
 }
 
-export function matchesCard({ keyspace, prefix = '', where, key, asOf, cursor }) {
+/** Returns `{ list, rows, pager }`, as `tree` does. */
+export function matches({ keyspace, prefix = '', where, key, asOf, cursor }) {
     const condition = conditionOf(where);
-    if (!condition) return card('Matches', problem(HINT));
+    if (!condition) return { list: card('Matches', problem(HINT)) };
     const here = { keyspace, prefix, where, asOf };
-    const leaf = name =>
-        h(
-            'a',
-            { href: link('keys', { ...here, cursor, key: name }), 'aria-current': name === key && 'true' },
-            text(name, MAX_NAME_LENGTH),
-        );
+    const leaf = ({ name, href }) =>
+        h('li', h('a', { href, 'aria-current': name === key && 'true' }, text(name, MAX_NAME_LENGTH)));
     // Without an index the nodes read every value. An open tab must not repeat that.
     const source = watch(link('matches', { ...here, cursor }), () => readPage({ ...here, cursor }, condition), {
         polls: false,
     });
-    return card(
+    const rows = source.value?.items.map(row => {
+        const name = nameOf(bytesIn(row, 'key'));
+        const href = link('keys', { ...here, cursor, key: name });
+        return { name, label: name, href, version: row.version, readAt: source.value.readTimestamp };
+    });
+    const pages = () => [
+        cursor && to('keys', here, 'First page'),
+        source.value?.cursor && to('keys', { ...here, cursor: source.value.cursor }, 'Next page'),
+    ];
+    const list = card(
         'Matches',
         loaded(source, page => [
             page.items.length === 0
                 ? empty(page.cursor || cursor ? 'No matches on this page.' : 'No JSON value passes this filter.')
-                : h(
-                      'ul.tree',
-                      page.items.map(row => h('li', leaf(nameOf(bytesIn(row, 'key'))))),
-                  ),
+                : h('ul.tree', rows.map(leaf)),
             note(
                 `This page read ${count(page.examined, 'value')} `,
                 page.index ? ['by the index ', text(page.index), '.'] : 'without an index.',
                 page.passedOver ? ` It passed over ${count(page.passedOver, 'value')} without JSON.` : '',
             ),
         ]),
-        h(
-            'p.row',
-            button('Refresh', reloadAll),
-            cursor && to('keys', here, 'First page'),
-            source.value?.cursor && to('keys', { ...here, cursor: source.value.cursor }, 'Next page'),
-        ),
+        h('p.row', button('Refresh', reloadAll), pages()),
     );
+    return { list, rows, pager: h('p.row', pages()) };
 }

@@ -81,7 +81,7 @@ async function readValues(response) {
         });
     }
     const { headers } = response;
-    const bytes = await readBeginning(response.body.getReader());
+    const bytes = await readBeginning(response.body.getReader(), MAX_SHOWN_BYTES);
     return [
         {
             bytes,
@@ -94,9 +94,10 @@ async function readValues(response) {
     ];
 }
 
-async function readBeginning(reader) {
+/** Ends the transfer once it has more bytes than the limit. */
+export async function readBeginning(reader, limit) {
     const chunks = [];
-    for (let length = 0; length <= MAX_SHOWN_BYTES;) {
+    for (let length = 0; length <= limit;) {
         const { done, value } = await reader.read();
         if (done) break;
         chunks.push(value);

@@ -10,22 +10,17 @@ import { listLevel, SEPARATOR } from './level.js';
 const MAX_CRUMBS = 8;
 const MAX_NAME_LENGTH = 80;
 
-export function treeCard(description, { keyspace, prefix = '', key, asOf, start, cursor }) {
+/** Returns `{ list, rows, pager }`: the card, and what `valuesCard` needs of the keys on its page. */
+export function tree(description, { keyspace, prefix = '', key, asOf, start, cursor }) {
     if (description.family === 'eventual')
-        return card('Browse', empty('An eventual keyspace cannot list its keys. Open a key by its name.'));
+        return { list: card('Browse', empty('An eventual keyspace cannot list its keys. Open a key by its name.')) };
     const bytes = bytesOf(prefix);
     const here = { keyspace, prefix, asOf };
     const folder = (path, from) =>
         to('keys', { ...here, prefix: nameOf(path) }, text(nameOf(path.subarray(from)), MAX_NAME_LENGTH));
     if (!covers(keyspace, bytes)) {
-        return card(
-            'Browse',
-            note('Your API key can use these prefixes.'),
-            h(
-                'ul.tree',
-                scopesIn(keyspace).map(scope => h('li.folder', folder(scope, 0))),
-            ),
-        );
+        const scopes = scopesIn(keyspace).map(scope => h('li.folder', folder(scope, 0)));
+        return { list: card('Browse', note('Your API key can use these prefixes.'), h('ul.tree', scopes)) };
     }
 
     const folderEnds = [0, ...[...bytes.keys()].filter(index => bytes[index] === SEPARATOR).map(index => index + 1)];
@@ -34,15 +29,15 @@ export function treeCard(description, { keyspace, prefix = '', key, asOf, start,
         .slice(1)
         .map((end, index) => [end, folderEnds[index]])
         .slice(-MAX_CRUMBS);
-    const leaf = path =>
-        h(
-            'a',
-            {
-                href: link('keys', { ...here, start, cursor, key: nameOf(path) }),
-                'aria-current': nameOf(path) === key && 'true',
-            },
-            text(nameOf(path.subarray(depth)) || nameOf(path), MAX_NAME_LENGTH),
-        );
+    const rowOf = ({ bytes: path, version, readAt }) => ({
+        name: nameOf(path),
+        label: nameOf(path.subarray(depth)) || nameOf(path),
+        href: link('keys', { ...here, start, cursor, key: nameOf(path) }),
+        version,
+        readAt,
+    });
+    const leaf = ({ name, label, href }) =>
+        h('a', { href, 'aria-current': name === key && 'true' }, text(label, MAX_NAME_LENGTH));
     const isHashed = description.partitioning === 'hash';
     // To find a prefix among hashed keys, the nodes may read them all. An open tab must not repeat that.
     const polls = !(isHashed && prefix);
@@ -51,7 +46,11 @@ export function treeCard(description, { keyspace, prefix = '', key, asOf, start,
         () => listLevel(description, bytes, { asOf, start, cursor }),
         { polls },
     );
-    return card(
+    const pages = () => [
+        (start || cursor) && to('keys', here, 'First page'),
+        level.value?.next && to('keys', { ...here, ...level.value.next }, 'Next page'),
+    ];
+    const list = card(
         'Browse',
         h(
             'nav.crumbs',
@@ -72,7 +71,7 @@ export function treeCard(description, { keyspace, prefix = '', key, asOf, start,
                 : h(
                       'ul.tree',
                       children.map(child =>
-                          child.isFolder ? h('li.folder', folder(child.bytes, depth)) : h('li', leaf(child.bytes)),
+                          child.isFolder ? h('li.folder', folder(child.bytes, depth)) : h('li', leaf(rowOf(child))),
                       ),
                   ),
             isHashed &&
@@ -81,12 +80,12 @@ export function treeCard(description, { keyspace, prefix = '', key, asOf, start,
                     'This keyspace keeps its keys in the order of their hashes. ' +
                         'Other pages can have more keys and folders.',
                 ),
-            h(
-                'p.row',
-                !polls && button('Refresh', reloadAll),
-                (start || cursor) && to('keys', here, 'First page'),
-                next && to('keys', { ...here, ...next }, 'Next page'),
-            ),
+            h('p.row', !polls && button('Refresh', reloadAll), pages()),
         ]),
     );
+    return {
+        list,
+        rows: level.value?.children.filter(child => !child.isFolder).map(rowOf),
+        pager: h('p.row', pages()),
+    };
 }
