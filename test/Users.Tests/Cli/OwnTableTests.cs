@@ -16,17 +16,17 @@ public sealed class OwnTableTests(CliCluster fixture)
     {
         var user = fixture.User.Piping(Lines);
 
-        var text = await user.SucceedsAsync("import", "--key-from", "order", "--add-prefix", "replaced/");
-        var json = await user.SucceedsAsync("import", "--key-from", "order", "--add-prefix", "replaced/", "--json");
+        var text = await user.SucceedsAsync("import", "--key-from", "order", "--add-prefix", "lines/");
+        var json = await user.SucceedsAsync("import", "--key-from", "order", "--add-prefix", "lines/", "--json");
 
         Assert.Equal(["Imported 2 of 4 rows. Later rows with the same key replaced the other 2."], text.Lines);
         Assert.Equal(
-            "Warning: line 3 repeats the key 'replaced/10' of line 2. The last row of each key wins, so later rows "
+            "Warning: line 3 repeats the key 'lines/10' of line 2. The last row of each key wins, so later rows "
                 + "replace 2 rows of the file. To keep all, add another --key-from, or --number-rows.\n",
             text.Errors
         );
         Assert.Equal(["""{"imported":4,"expired":0,"leased":0,"replaced":2,"keys":2}"""], json.Lines);
-        Assert.Equal(2, (await fixture.User.SucceedsAsync("export", "--prefix", "replaced/")).Lines.Length);
+        Assert.Equal(2, (await fixture.User.SucceedsAsync("export", "--prefix", "lines/")).Lines.Length);
     }
 
     [Fact]
