@@ -5,10 +5,15 @@ internal static class QueryLimits
 {
     public const int MaxQueryBytes = 4 * 1024 * 1024;
 
-    public const int MaxConditions = 64;
+    /// <summary>Outside UTC, one comparison of times in C# takes four.</summary>
+    public const int MaxConditions = 256;
 
     /// <summary>How deep <c>and</c>, <c>or</c>, <c>not</c> and <c>any</c> nest.</summary>
-    public const int MaxLevels = 16;
+    public const int MaxLevels = 24;
+
+    /// <summary>These hold while a node of 0.5.0 may have to evaluate the condition.</summary>
+    public const int MaxConditionsOf050 = 64,
+        MaxLevelsOf050 = 16;
 
     /// <summary>The members and positions of one path.</summary>
     public const int MaxPathSteps = 16;

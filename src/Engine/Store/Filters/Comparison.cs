@@ -1,22 +1,45 @@
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Filters;
 
 /// <summary>A field with tests that must all hold; with <c>[*]</c>, for one element.</summary>
-internal sealed class Comparison(Field compared, FieldTest[] tests) : Condition([compared])
+/// <param name="compared">The field.</param>
+/// <param name="tests">Its tests.</param>
+/// <param name="isOneEnough">Whether only one of them must hold. Only for searches, which narrow no index.</param>
+internal sealed class Comparison(Field compared, FieldTest[] tests, bool isOneEnough = false) : Condition([compared])
 {
     private const int StackBytes = 96;
 
     /// <summary>A value that is cut behind the longest operand compares as the whole value does.</summary>
     private readonly int _length = tests.Max(test => test.LongestKey);
 
-    private readonly bool _searches = Array.Exists(tests, test => test.Kind is TestKind.Contains or TestKind.EndsWith);
+    private readonly bool _searches = Array.Exists(tests, test => test.IsSearch);
 
     public Field Field => compared;
 
     public IReadOnlyList<FieldTest> Tests => tests;
 
     public override IEnumerable<Comparison> Required => [this];
+
+    /// <summary>
+    /// The <c>or</c> of searches in one field as one comparison, which reads the field once. Null for other parts, and
+    /// if together they could cost more than a single search.
+    /// </summary>
+    public static Comparison? OfSearches(Condition[] parts)
+    {
+        Comparison[] searches = [.. parts.OfType<Comparison>().Where(each => each.Tests is [{ IsSearch: true }])];
+        if (searches is not [var first, _, ..] || searches.Length < parts.Length)
+            return null;
+        var (tests, written) = (Array.ConvertAll(searches, each => each.Tests[0]), IndexLayout.Format([first.Field]));
+        return
+            tests.Sum(test => test.LongestKey) <= QueryLimits.MaxSearchedBytes
+            && Array.TrueForAll(searches, each =>
+                each.Field.ReadsLike(first.Field) && IndexLayout.Format([each.Field]) == written
+            )
+            ? new(first.Field, tests, isOneEnough: true)
+            : null;
+    }
 
     public override bool Holds(Document document, ReadOnlySpan<byte> json)
     {
@@ -52,9 +75,9 @@ internal sealed class Comparison(Field compared, FieldTest[] tests) : Condition(
         var rented = size > StackBytes ? BufferPool.Rent(size) : null;
         var key = rented ?? stackalloc byte[StackBytes];
         key = key[..compared.WriteKey(found, length, key)];
-        var passes = true;
-        foreach (var test in tests)
-            passes = passes && test.Holds(key);
+        var passes = !isOneEnough;
+        for (var i = 0; i < tests.Length && passes != isOneEnough; i++)
+            passes = tests[i].Holds(key);
         if (rented is not null)
             BufferPool.Return(rented);
         return passes;

@@ -26,6 +26,8 @@ internal sealed class FieldTest(TestKind kind, byte[][] operands, Reading readin
 
     public TestKind Kind => kind;
 
+    public bool IsSearch => kind is TestKind.Contains or TestKind.EndsWith;
+
     public int LongestKey => _keys.Max(key => (int?)key.Length) ?? 0;
 
     /// <summary>The operands as entries have them.</summary>

@@ -25,6 +25,10 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
 
     private int _conditions;
 
+    /// <summary>The searches that count as one with another, and the deepest level.</summary>
+    private int _joined,
+        _levels;
+
     /// <summary>Whether it has read something that release 0.4.0 refuses.</summary>
     public bool HasNews { get; private set; }
 
@@ -40,6 +44,21 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
         var parser = new QueryParser(isStored: true);
         _ = parser.ReadIndex(index.Fields);
         return parser.HasNews;
+    }
+
+    /// <summary>Null unless a node of 0.5.0 would fail on the size of a valid condition.</summary>
+    public static Failure? CheckLimitsOf050(ValueFilter filter)
+    {
+        var parser = For(filter);
+        _ = parser.ReadCondition(filter.Where);
+        var conditions = parser._conditions + parser._joined;
+        return conditions <= QueryLimits.MaxConditionsOf050 && parser._levels <= QueryLimits.MaxLevelsOf050
+            ? null
+            : Failure.NotApplied(
+                ErrorCode.InvalidRequest,
+                $"$.where has {conditions} conditions in {parser._levels} levels; the limit is "
+                    + $"{QueryLimits.MaxConditionsOf050} in {QueryLimits.MaxLevelsOf050} until all nodes run 0.6.0."
+            );
     }
 
     public Condition ReadCondition(byte[]? json) =>
@@ -106,34 +125,41 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
         });
     }
 
-    private Condition ReadCondition(QueryPart part, int level)
+    private Condition ReadCondition(QueryPart part, int level) => Count(part, ReadUncounted(part, level));
+
+    private Condition ReadUncounted(QueryPart part, int level)
     {
         var members = part.AsObject(OfCondition);
         var word = Array.Find(Connectives, members.ContainsKey);
         if (word is null && !members.ContainsKey("any"))
-            return Count(part, ReadComparison(part, members));
+            return ReadComparison(part, members);
         if (level == QueryLimits.MaxLevels)
             throw part.Wrong($"is deeper than {QueryLimits.MaxLevels} levels, which is the limit");
+        _levels = Math.Max(_levels, level + 1);
         if (word is null)
         {
             HasNews = true;
             var list = ReadSingle(part, part.AsObject(OfAny), OfLists);
-            return Count(part, new AnyElement(list, ReadCondition(members["any"], level + 1)));
+            return new AnyElement(list, ReadCondition(members["any"], level + 1));
         }
 
         if (members.Count > 1)
             throw part.Wrong($"has '{word}', so it can have no other member");
         if (word == "not")
             return new Negation(ReadCondition(members[word], level + 1));
-        var parts = Array.ConvertAll(members[word].AsList(QueryLimits.MaxConditions), each =>
-            ReadCondition(each, level + 1)
-        );
-        var junction = new Junction(word == "and", parts);
-        return parts is [] ? Count(part, junction) : junction;
+        var written = members[word].AsList(QueryLimits.MaxConditions);
+        var parts = Array.ConvertAll(written, each => ReadUncounted(each, level + 1));
+
+        // C# needs 17 searches to tell whether a time has a zone.
+        if (word == "and" || Comparison.OfSearches(parts) is not { } searches)
+            return new Junction(word == "and", [.. written.Zip(parts, Count)]);
+        _joined += parts.Length - 1;
+        return searches;
     }
 
+    /// <summary>What only connects other conditions does not count.</summary>
     private Condition Count(QueryPart part, Condition condition) =>
-        ++_conditions <= QueryLimits.MaxConditions
+        condition is Negation or Junction { Parts: not [] } || ++_conditions <= QueryLimits.MaxConditions
             ? condition
             : throw part.Wrong($"is one too many; the limit is {QueryLimits.MaxConditions} conditions");
 

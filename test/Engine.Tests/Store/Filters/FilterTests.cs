@@ -159,6 +159,52 @@ public sealed class FilterTests
                 .Aggregate(first, (inner, outer) => outer.Replace("@", inner, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("'path':'$.a','endsWith':'y'", 1)]
+    [InlineData("'path':'$.b','endsWith':'y'", 2)]
+    [InlineData("'path':'$.a','default':'y','endsWith':'y'", 2)]
+    [InlineData("'path':'$.a','as':'caseless','endsWith':'y'", 2)]
+    [InlineData("'path':'$.a','endsWith':'y','contains':'z'", 2)]
+    [InlineData("'path':'$.a','startsWith':'y'", 2)]
+    [InlineData("'path':'$.a','contains':'@'", 2)]
+    public void An_or_of_short_searches_in_one_field_counts_as_one_condition(string second, int counted)
+    {
+        second = second.Replace("@", new('y', QueryLimits.MaxSearchedBytes), StringComparison.Ordinal);
+        var either = $"{{'or':[{{'path':'$.a','contains':'x'}},{{{second}}}]}}".Replace('\'', '"');
+        var condition = new QueryParser().ReadCondition(Bytes(either));
+
+        Assert.Null(RefusalOf(Beside(QueryLimits.MaxConditions - counted)));
+        Assert.Contains("limit", RefusalOf(Beside(QueryLimits.MaxConditions - counted + 1)), StringComparison.Ordinal);
+        Assert.All(["{}", """{"a":"axa"}""", """{"a":"zy"}""", """{"a":"yY"}""", """{"a":1,"b":"y"}"""], json =>
+            Assert.Equal(
+                QueryModel.Holds(JsonElement.Parse(either), JsonElement.Parse(json)),
+                condition.Holds(Bytes(json))
+            )
+        );
+
+        string Beside(int others) => $"{{'and':[{string.Concat(Enumerable.Repeat("{'or':[]},", others))}{either}]}}";
+    }
+
+    [Theory]
+    [InlineData("{'not':@}", "@", QueryLimits.MaxLevelsOf050)]
+    [InlineData("@,{'path':'$','contains':'a'}", "{'or':[@]}", QueryLimits.MaxConditionsOf050 - 1)]
+    public void The_limits_of_release_050_count_every_search(string step, string around, int most)
+    {
+        Assert.Null(Check(most));
+        Assert.Contains("until all nodes run 0.6.0", Check(most + 1)!.Detail, StringComparison.Ordinal);
+
+        Failure? Check(int count)
+        {
+            var where = Enumerable
+                .Repeat(step, count)
+                .Append(around)
+                .Aggregate("{'path':'$','contains':'a'}", (inner, outer) =>
+                    outer.Replace("@", inner, StringComparison.Ordinal)
+                );
+            return QueryParser.CheckLimitsOf050(new([], Bytes(where.Replace('\'', '"')), CountOnly: false, MaxKeys: 1));
+        }
+    }
+
     /// <summary>Stored entries have these bytes.</summary>
     [Theory]
     [InlineData("null", false, "01")]
