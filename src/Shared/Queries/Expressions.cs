@@ -7,8 +7,6 @@ namespace GrainDb.Shared.Queries;
 /// <summary>Looks into expression trees, and evaluates their parts that do not depend on a stored value.</summary>
 internal static class Expressions
 {
-    public const string Instead = "store the result as a member and query that, or filter the matches in C#";
-
     public static bool IsOfFramework(Type? type) => type?.Namespace?.Split('.')[0] == "System";
 
     /// <summary>Whether it only reads a parameter, a member or an item.</summary>
@@ -22,8 +20,8 @@ internal static class Expressions
     public static Expression[] OperandsOf(MethodCallExpression call) =>
         [.. call.Arguments.Prepend(call.Object).OfType<Expression>()];
 
-    public static Expression Replace(Expression whole, ParameterExpression parameter, Expression by) =>
-        new Replacement(parameter, by).Visit(whole);
+    public static Expression Replace(Expression whole, Expression part, Expression by) =>
+        new Replacement(part, by).Visit(whole);
 
     public static Expression IsEqual(Expression item, object? value, bool ignoresCase) =>
         ignoresCase
@@ -123,21 +121,6 @@ internal static class Expressions
     public static NotSupportedException Refuse(Expression part, string why) =>
         new($"A query cannot use {part}: {why}.");
 
-    public static NotSupportedException Unknown(Expression part) =>
-        Refuse(
-            part,
-            part switch
-            {
-                { NodeType: ExpressionType.Coalesce or ExpressionType.Conditional } =>
-                    "write its cases with ==, && and ||",
-                { NodeType: ExpressionType.Convert } => "the conversion can change the value; convert the other side",
-                MethodCallExpression { Method.Name: "Count" or "First" or "FirstOrDefault" or "Single" or "Last" } =>
-                    $"use Any, All or an indexer, or {Instead}",
-                _ => "it compares members with values, and has Equals, StartsWith, Contains, Any, All and Count; "
-                    + Instead,
-            }
-        );
-
     private static bool Keeps(Type from, Type to)
     {
         (from, to) = (Nullable.GetUnderlyingType(from) ?? from, Nullable.GetUnderlyingType(to) ?? to);
@@ -162,9 +145,10 @@ internal static class Expressions
             };
     }
 
-    private sealed class Replacement(ParameterExpression parameter, Expression by) : ExpressionVisitor
+    private sealed class Replacement(Expression part, Expression by) : ExpressionVisitor
     {
-        protected override Expression VisitParameter(ParameterExpression node) => node == parameter ? by : node;
+        [return: NotNullIfNotNull(nameof(node))]
+        public override Expression? Visit(Expression? node) => node == part ? by : base.Visit(node);
     }
 
     private sealed class Search(Func<Expression, bool> isWanted) : ExpressionVisitor

@@ -1,11 +1,13 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
 
 namespace GrainDb.Shared.Queries;
 
 /// <summary>The figure of each group. Null is a group too, which a <c>Dictionary</c> refuses as a key.</summary>
 internal sealed class GroupTable<TKey, TFigure>(IEnumerable<KeyValuePair<TKey, TFigure>> groups)
-    : IReadOnlyDictionary<TKey, TFigure>
+    : IReadOnlyDictionary<TKey, TFigure>,
+        IJsonOnSerializing
 {
     private readonly Dictionary<ValueTuple<TKey>, TFigure> _groups = groups.ToDictionary(
         each => ValueTuple.Create(each.Key),
@@ -29,4 +31,15 @@ internal sealed class GroupTable<TKey, TFigure>(IEnumerable<KeyValuePair<TKey, T
         Keys.Zip(Values, KeyValuePair.Create).GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    /// <summary>The serializer would throw this type too, but say only that some value is null.</summary>
+    void IJsonOnSerializing.OnSerializing()
+    {
+        if (Keys.Any(key => key is null))
+            throw new ArgumentNullException(
+                "A group has the key null, which neither a JSON object nor a Dictionary can have. Give it a key with "
+                    + "??, as in CountByAsync(x => x.Name ?? \"none\"), or leave it out with Where.",
+                innerException: null
+            );
+    }
 }

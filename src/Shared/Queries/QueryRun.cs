@@ -47,7 +47,7 @@ internal sealed class QueryRun<TItem>(
         var next = text with { Cursor = cursor is "" ? null : cursor };
         while (true)
         {
-            var page = await read(next with { Limit = limit - items.Count }, cancellationToken);
+            var page = await ReadAsync(next with { Limit = limit - items.Count }, cancellationToken);
             items.AddRange(page.Items);
             examined += page.Examined;
             if (page.Cursor is null || items.Count >= limit)
@@ -152,7 +152,7 @@ internal sealed class QueryRun<TItem>(
                 )
         );
 
-    private static TKey KeyOf<TKey>(FoundGroup group, StoredPlace place, LambdaExpression key) =>
+    private static TKey KeyOf<TKey>(FoundGroup group, StoredPlace place, object? fallback, LambdaExpression key) =>
         place.Scalars.Read(group.Value) switch
         {
             TKey read => read,
@@ -160,10 +160,12 @@ internal sealed class QueryRun<TItem>(
                 key.Body,
                 "a match has a value there that cannot be read as this type; leave it out with Where"
             ),
+            _ when fallback is TKey given => given,
             _ when default(TKey) is null => default!,
             _ => throw Expressions.Refuse(
                 key.Body,
-                $"it is null for a match; cast it to {typeof(TKey).Name}?, or leave that out with Where"
+                $"it is null for a match; cast it to {typeof(TKey).Name}? and add ?? with a key for null, "
+                    + "or leave that match out with Where"
             ),
         };
 
@@ -191,7 +193,7 @@ internal sealed class QueryRun<TItem>(
         CancellationToken cancellationToken
     )
     {
-        var place = StoredPlaces.KeyOf(key, shape);
+        var (place, fallback) = StoredPlaces.GroupOf(key, shape);
         if (
             !typeof(TKey).IsAssignableFrom(place.Shape.Plain)
             || (place.Shape is PartShape && place.Reading != StoredPlace.Counted)
@@ -200,10 +202,14 @@ internal sealed class QueryRun<TItem>(
         var groups = await AddPagesAsync(asked with { GroupBy = place.ToField().ToJsonString() }, cancellationToken);
         return new GroupTable<TKey, TFigure>(
             groups
-                .GroupBy(group => KeyOf<TKey>(group, place, key))
+                .GroupBy(group => KeyOf<TKey>(group, place, fallback, key))
                 .Select(alike => KeyValuePair.Create(alike.Key, add(alike)))
         );
     }
+
+    /// <summary>Every page must be read through this, because <see cref="QueryText.Where"/> is not complete.</summary>
+    private Task<FoundPage<TItem>> ReadAsync(QueryText asked, CancellationToken cancellationToken) =>
+        TypedPages.ReadAsync(asked, shape, read, cancellationToken);
 
     private async IAsyncEnumerable<FoundPage<TItem>> ReadPagesAsync(
         QueryText next,
@@ -212,7 +218,13 @@ internal sealed class QueryRun<TItem>(
     {
         do
         {
-            var page = await read(next with { Limit = Math.Min(next.Limit ?? PageSize, PageSize) }, cancellationToken);
+            var page = await ReadAsync(
+                next with
+                {
+                    Limit = Math.Min(next.Limit ?? PageSize, PageSize),
+                },
+                cancellationToken
+            );
             yield return page;
             next = next with { Cursor = page.Cursor, LeavesSnapshot = false };
         } while (next.Cursor is not null);

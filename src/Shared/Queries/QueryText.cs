@@ -11,7 +11,7 @@ namespace GrainDb.Shared.Queries;
 internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
 {
     /// <summary>As text, because threads cannot share a tree of nodes.</summary>
-    public string? Where { get; private init; }
+    public string? Where { get; init; }
 
     public string[] Order { get; init; } = [];
 

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Linq.Expressions;
+using System.Text;
 using System.Text.Json.Nodes;
 using static GrainDb.Shared.Queries.Conditions;
 
@@ -12,7 +13,7 @@ namespace GrainDb.Shared.Queries;
 internal sealed class QueryTranslator(StoredPlaces places)
 {
     public static JsonObject ToCondition(LambdaExpression lambda, ValueShape? shape) =>
-        new QueryTranslator(StoredPlaces.Of(lambda, shape)).Translate(lambda.Body);
+        new QueryTranslator(StoredPlaces.Of(lambda, shape, Use.Condition)).Translate(lambda.Body);
 
     /// <summary>
     /// For such a type, <c>==</c> asks whether both are one object, which after a read they never are.
@@ -20,8 +21,15 @@ internal sealed class QueryTranslator(StoredPlaces places)
     private static bool ComparesReferences(BinaryExpression comparison) =>
         comparison is { Method: null, Left.Type.IsValueType: false };
 
+    private static JsonObject CompareDay(Expression date, StoredPlace time, string word, object? value) =>
+        !time.Scalars.HasDates
+            ? throw Expressions.Refuse(date, "a converter decides its day; compare the whole time with two bounds")
+        : value is DateTime day ? OfDay(time, word, day)
+        : word == "eq" ? Equal(time, value: null)
+        : Constant(holds: false);
+
     /// <summary>A test that meets null or a missing item is false, as it is in the database.</summary>
-    private static bool HoldsForInitial(Expression test, Expression list)
+    private static bool HoldsHere(Expression test, Expression source, string otherwise)
     {
         try
         {
@@ -37,7 +45,7 @@ internal sealed class QueryTranslator(StoredPlaces places)
                         or IndexOutOfRangeException
                         or ArgumentOutOfRangeException
                 ? false
-                : throw Expressions.Refuse(list, "this test cannot be run on its initial items; let it begin empty");
+                : throw Expressions.Refuse(source, otherwise);
         }
     }
 
@@ -47,11 +55,13 @@ internal sealed class QueryTranslator(StoredPlaces places)
             _ when !places.IsStored(condition) => Constant((bool)Expressions.Evaluate(condition)!),
             BinaryExpression { NodeType: ExpressionType.AndAlso or ExpressionType.And } both => Connect("and", both),
             BinaryExpression { NodeType: ExpressionType.OrElse or ExpressionType.Or } either => Connect("or", either),
-            BinaryExpression { NodeType: not ExpressionType.ArrayIndex } comparison => Compare(comparison),
+            BinaryExpression { Left.Type: var type } flags when type == typeof(bool) => Compare(flags),
             UnaryExpression { NodeType: ExpressionType.Not } negation => Negate(negation.Operand),
             ConditionalExpression choice when !places.IsStored(choice.Test) => Translate(
                 (bool)Expressions.Evaluate(choice.Test)! ? choice.IfTrue : choice.IfFalse
             ),
+            _ when Coalescing.Find(condition, places) is { } found => Cases(condition, found),
+            BinaryExpression { NodeType: not ExpressionType.ArrayIndex } comparison => Compare(comparison),
             MethodCallExpression { Method.Name: not "get_Item" } call => Call(call),
             _ => Flag(condition, isSet: true),
         };
@@ -61,9 +71,26 @@ internal sealed class QueryTranslator(StoredPlaces places)
         condition switch
         {
             UnaryExpression { NodeType: ExpressionType.Not } twice => Translate(twice.Operand),
-            _ when Expressions.IsAccess(condition) => Flag(condition, isSet: false),
-            _ => Not(Translate(condition)),
+            _ when !Expressions.IsAccess(condition) => Not(Translate(condition)),
+            _ when Coalescing.Find(condition, places) is { } found => Cases(Expression.Not(condition), found),
+            _ => Flag(condition, isSet: false),
         };
+
+    /// <summary>A test with <c>??</c> is that of the member, or where this is null that of the fallback.</summary>
+    private JsonObject Cases(Expression test, Coalescing found)
+    {
+        var (ofMember, ofFallback) = (Translate(found.WithMember(test)), found.WithFallback(test));
+        var isNull = Equal(places.Locate(found.Member), value: null);
+        if (places.IsStored(ofFallback))
+            return Join("or", Join("and", Not(isNull), ofMember), Join("and", isNull, Translate(ofFallback)));
+        if (HoldsHere(ofFallback, test, "it cannot be run on the value behind ??; compare the member with null"))
+            return Join("or", ofMember, isNull);
+
+        // A single comparison can stand in a path with [*], or join others in a list.
+        return IsComparison(ofMember) && HoldsForNull(ofMember) == false
+            ? ofMember
+            : Join("and", ofMember, Not(isNull));
+    }
 
     /// <summary>As in C#, a left side that decides keeps the right one from being evaluated.</summary>
     private JsonObject Connect(string word, BinaryExpression sides)
@@ -92,27 +119,78 @@ internal sealed class QueryTranslator(StoredPlaces places)
         var isLeft = places.IsStored(comparison.Left);
         var word = comparison.NodeType switch
         {
-            ExpressionType.Equal => "eq",
-            ExpressionType.NotEqual => "ne",
+            ExpressionType.Equal or ExpressionType.NotEqual => "eq",
             ExpressionType.LessThan => isLeft ? "lt" : "gt",
             ExpressionType.LessThanOrEqual => isLeft ? "lte" : "gte",
             ExpressionType.GreaterThan => isLeft ? "gt" : "lt",
             ExpressionType.GreaterThanOrEqual => isLeft ? "gte" : "lte",
-            _ => throw Expressions.Unknown(comparison),
+            _ => throw Advice.Unknown(comparison, Use.Condition),
         };
         var stored = Expressions.Unwrap(isLeft ? comparison.Left : comparison.Right);
         var value = places.ValueOf(isLeft ? comparison.Right : comparison.Left, comparison);
-        if (word is not ("eq" or "ne"))
-            return Bound(places.Locate(stored), word, value);
+        var holds = stored switch
+        {
+            MethodCallExpression { Method.Name: "Compare" or "CompareOrdinal" or "CompareTo" } call
+                when Expressions.IsOfFramework(call.Method.DeclaringType) => CompareTexts(call, word, value),
+            MemberExpression { Member.Name: "Date", Expression: { } time }
+                when time.Type == typeof(DateTime) || time.Type == typeof(DateTimeOffset) => CompareDay(
+                stored,
+                places.Locate(time),
+                word,
+                value
+            ),
+            _ => word == "eq" ? Equate(comparison, stored, value) : Bound(places.Locate(stored), word, value),
+        };
+        return comparison.NodeType == ExpressionType.NotEqual ? Not(holds) : holds;
+    }
+
+    /// <summary>Compares the result of <c>string.CompareOrdinal</c> or the like with a number.</summary>
+    private JsonObject CompareTexts(MethodCallExpression call, string word, object? number)
+    {
+        var operands = Expressions.OperandsOf(call);
+        var (one, other, how) = (call.Method.Name, operands) switch
+        {
+            ("CompareOrdinal", [var left, var right]) => (left, right, StringComparison.Ordinal),
+            ("Compare", [var comparer, var left, var right]) when call.Object is not null => (
+                left,
+                right,
+                places.ValueOf(comparer, call)
+            ),
+            ("Compare", [var left, var right, var comparison]) => (left, right, places.ValueOf(comparison, call)),
+            _ => (operands[0], operands[1], (object?)null),
+        };
+        if (one.Type != typeof(string))
+            throw Expressions.Refuse(call, "compare the member itself, with ==, < or >");
+        if ((how is not StringComparison.Ordinal && how != StringComparer.Ordinal) || number is not 0)
+            throw Expressions.Refuse(
+                call,
+                "the database orders texts only ordinally, without a culture; write string.CompareOrdinal(a, b) < 0 or "
+                    + "the like, and to ignore case, pass both through ToLowerInvariant"
+            );
+        if (!places.IsStored(one))
+            (one, other, word) = (other, one, word == "eq" ? word : $"{(word[0] == 'l' ? 'g' : 'l')}{word[1..]}");
+        var (place, text) = (places.Locate(one), (string?)places.ValueOf(other, call));
+        if (word == "eq")
+            return Equal(place, text);
+        if (place.IsUpper)
+            throw Expressions.Refuse(one, "use ToLowerInvariant");
+        if (
+            text is not null
+            && !string.Equals(text, Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)), StringComparison.Ordinal)
+        )
+            throw Expressions.Refuse(call, "its text has half of a surrogate pair, which JSON cannot have; cut it off");
+        return place.Scalars.Write(text, one)?.ToString() == text
+            ? OrdinalBound(place, word, text)
+            : throw Expressions.Refuse(one, $"a converter changes its text; {Advice.Instead(Use.Condition)}");
+    }
+
+    private JsonObject Equate(BinaryExpression comparison, Expression stored, object? value)
+    {
         if (value is not null && ComparesReferences(comparison) && places.Locate(stored).Shape.IdParts is [])
             throw Expressions.Refuse(comparison, "it compares references; use Equals, or compare its parts");
-        var equal =
-            value is bool isSet && stored.Type == typeof(bool)
-                ? isSet
-                    ? Translate(stored)
-                    : Negate(stored)
-                : Equal(places.Locate(stored), value);
-        return word == "eq" ? equal : Not(equal);
+        if (value is bool isSet && stored.Type == typeof(bool))
+            return isSet ? Translate(stored) : Negate(stored);
+        return Equal(places.Locate(stored), value);
     }
 
     private JsonObject Call(MethodCallExpression call)
@@ -122,7 +200,7 @@ internal sealed class QueryTranslator(StoredPlaces places)
             !Expressions.IsOfFramework(call.Method.DeclaringType)
             && (name, operands, call.Object) is not ("Equals", [_, _], not null)
         )
-            throw Expressions.Unknown(call);
+            throw Advice.Unknown(call, Use.Condition);
         bool? ignoresCase = null;
         if (operands is [_, _, var how] && call.Object?.Type.IsAssignableTo(typeof(IEqualityComparer)) != true)
             (operands, ignoresCase) = (operands[..2], Expressions.IgnoresCase(places.ValueOf(how, call), call));
@@ -152,7 +230,7 @@ internal sealed class QueryTranslator(StoredPlaces places)
             ("Any", [var list]) => HasAny(call, list),
             ("Any" or "Exists", [var list, LambdaExpression test]) => Exists(call, list, test.Parameters[0], test.Body),
             ("All" or "TrueForAll", [var list, LambdaExpression test]) => ForAll(call, list, test),
-            _ => throw Expressions.Unknown(call),
+            _ => throw Advice.Unknown(call, Use.Condition),
         };
 
         StoredPlace Text(Expression text) =>
@@ -291,6 +369,12 @@ internal sealed class QueryTranslator(StoredPlaces places)
                 .Select(item =>
                     Expression.Constant(part is null ? item : Expressions.PropertyOf(item, part), element.Type)
                 )
-                .Any(item => HoldsForInitial(Expressions.Replace(test, element, item), list.Source));
+                .Any(item =>
+                    HoldsHere(
+                        Expressions.Replace(test, element, item),
+                        list.Source,
+                        "this test cannot be run on its initial items; let it begin empty"
+                    )
+                );
     }
 }

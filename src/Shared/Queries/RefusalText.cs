@@ -75,7 +75,7 @@ internal static class RefusalText
                 Parts
                     .Of(lambda.Body)
                     .Where(part =>
-                        ValueShape.Try(() => PathOf(StoredPlaces.Of(lambda, shape).Locate(part)))
+                        ValueShape.Try(() => PathOf(StoredPlaces.Of(lambda, shape, Use.Condition).Locate(part)))
                         == (string?)field["path"]
                     )
                     .Select(part => Show(part, lambda.Parameters[0]))

@@ -17,6 +17,9 @@ internal sealed class ScalarForm
     private readonly ValueShape _shape;
     private readonly Type _type;
 
+    /// <summary>The kind that a converter gives to a <see cref="DateTime"/> without one.</summary>
+    private readonly DateTimeKind _imposedKind;
+
     public ScalarForm(ValueShape shape)
     {
         (_shape, _type) = (shape, shape.Plain);
@@ -42,6 +45,15 @@ internal sealed class ScalarForm
                 float => ValueShape.Try(() => shape.Write(float.PositiveInfinity)) is not null,
                 _ => false,
             };
+        if (_type != typeof(DateTime) || !HasOrder)
+            return;
+        var (plain, local) = (Written(DateTimeKind.Unspecified), Written(DateTimeKind.Local));
+        var hasNoZone = IsTime && plain?.ToString().Length == ClockReadings.ClockLength;
+        KeepsKinds = hasNoZone && local?.ToString()[ClockReadings.ClockLength..] is ['+' or '-', _, _, ':', _, _];
+        if (!hasNoZone && plain is not null && shape.TryRead(plain.ToJsonString()) is DateTime read)
+            _imposedKind = read.Kind;
+
+        JsonNode? Written(DateTimeKind kind) => ValueShape.Try(() => WriteOwn(DateTime.SpecifyKind(SampleTime, kind)));
     }
 
     public bool IsNumber { get; }
@@ -54,6 +66,19 @@ internal sealed class ScalarForm
 
     /// <summary>Whether the stored values have the order of those in C#.</summary>
     public bool HasOrder { get; }
+
+    /// <summary>Whether they are an enum's names, each for one value. Flags have names for combinations too.</summary>
+    public bool HasSingleNames =>
+        _type.IsEnum && IsScalar && !IsNumber && !_type.IsDefined(typeof(FlagsAttribute), inherit: false);
+
+    /// <summary>Whether they are <see cref="DateTime"/>s whose texts have a zone only if their kind has one.</summary>
+    public bool KeepsKinds { get; }
+
+    /// <summary>Whether a condition can find the <c>Date</c> that a read gives.</summary>
+    public bool HasDates =>
+        _type == typeof(DateTime)
+            ? HasOrder && (KeepsKinds || _imposedKind != DateTimeKind.Local)
+            : IsTime && _shape.TryRead("\"2001-02-03T23:05:06-11:00\"") is DateTimeOffset { Offset.Hours: -11 };
 
     /// <summary>Whether the serializer can store the text <c>Infinity</c> for a number.</summary>
     public bool HasInfinity { get; }
@@ -72,7 +97,7 @@ internal sealed class ScalarForm
                 source,
                 "it is stored as text, where 1.50 is not 1.5; store it as a number"
             ),
-            _ when _type.IsInstanceOfType(constant) => WriteOwn(constant),
+            _ when _type.IsInstanceOfType(constant) => WriteOwn(WithKind(constant)),
             not (double or float or decimal) when _type.IsEnum => _shape.Write(Enum.ToObject(_type, constant)),
             int code and >= char.MinValue and <= char.MaxValue when _type == typeof(char) => _shape.Write((char)code),
             double wide when _type == typeof(float) => wide.Equals((float)wide)
@@ -87,6 +112,13 @@ internal sealed class ScalarForm
             ? json
             : throw Expressions.Refuse(source, "it is stored as an object or a list; compare its parts");
     }
+
+    /// <summary>A serializer that stores the names of an enum stores a number for a value without a name.</summary>
+    public JsonNode? WriteBound(object? constant, Expression source) =>
+        HasSingleNames && constant is not null
+            ? ValueShape.Try<decimal?>(() => Convert.ToDecimal(constant, CultureInfo.InvariantCulture))
+                ?? throw Expressions.Refuse(source, "compare it with a value of its own type")
+            : Write(constant, source);
 
     /// <summary>An object can only be compared with null, so any other scalar stands for it.</summary>
     public JsonNode? WriteMissing(object? value) =>
@@ -112,7 +144,10 @@ internal sealed class ScalarForm
 
     /// <summary>Whether a converter stores a time as an earlier one (below zero), or as a later one.</summary>
     public int RoundingOf(object? constant) =>
-        IsInstant && !IsTime && constant is not null && Read(WriteOwn(constant)?.ToJsonString() ?? "null") is { } stored
+        IsInstant
+        && !IsTime
+        && constant is not null
+        && Read(WriteOwn(constant = WithKind(constant))?.ToJsonString() ?? "null") is { } stored
             ? TicksOf(stored).CompareTo(TicksOf(constant))
             : 0;
 
@@ -155,7 +190,8 @@ internal sealed class ScalarForm
                 side * Convert.ToDecimal(each, CultureInfo.InvariantCulture).CompareTo((decimal)bound)
                 >= (word[^1] == 'e' ? 0 : 1)
             )
-            .SelectMany(each => FormsOf(each, source).Skip(1));
+            .SelectMany(each => FormsOf(each, source))
+            .Where(form => form?.GetValueKind() == JsonValueKind.String);
     }
 
     /// <summary>A converter can write the numbers of an enum as text only where they have names.</summary>
@@ -183,6 +219,12 @@ internal sealed class ScalarForm
             DateTime other => other.Ticks,
             _ => ((DateTimeOffset)time).UtcTicks,
         };
+
+    /// <summary>C# compares a constant without a zone with the clock reading of what a read gives.</summary>
+    private object WithKind(object constant) =>
+        constant is DateTime { Kind: DateTimeKind.Unspecified } time
+            ? DateTime.SpecifyKind(time, _imposedKind)
+            : constant;
 
     private object TimeOf(long ticks) =>
         _type == typeof(DateTime)

@@ -12,7 +12,8 @@ namespace GrainDb.Shared.Queries;
 /// <param name="Source">The expression, for messages.</param>
 /// <param name="Shape">Of its values.</param>
 /// <param name="Document">The shape of the whole stored value.</param>
-internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueShape Document)
+/// <param name="Use">Where the expression stands, for messages.</param>
+internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueShape Document, Use Use)
 {
     public const string Caseless = "caseless",
         Lowercase = "lowercase",
@@ -45,13 +46,16 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
 
     public StoredItems Items =>
         Shape.FindItems()
-        ?? throw Expressions.Refuse(Source, $"it is not stored as a list or dictionary; {Expressions.Instead}");
+        ?? throw Expressions.Refuse(Source, $"it is not stored as a list or dictionary; {Advice.Instead(Use)}");
 
     /// <summary>What a read makes of an empty collection here. A serializer can fill the initial one.</summary>
     public IEnumerable? Emptied => ReadInOwner?.Invoke(Items.Keys is null ? "[]" : "{}") as IEnumerable;
 
     /// <summary>For each step of the path: its <see cref="NamedMember.Unset"/>. The list can end early.</summary>
     private object?[][] Unset { get; init; } = [];
+
+    /// <summary>The constant behind <c>??</c> among <see cref="Missing"/>. C# may have widened its type.</summary>
+    private object? Fallback { get; init; }
 
     /// <summary>Reads its owner with this JSON here, and returns the value here.</summary>
     private Func<string, object?>? ReadInOwner { get; init; }
@@ -70,7 +74,10 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         if (name is "Count" or "Length" && Shape.FindItems() is not null)
             return Count(access);
         var member = Shape.FindMember(access.Member)
-            ?? throw Expressions.Refuse(access, $"the serializer does not store that member; {AdviceFor(owner)}");
+            ?? throw Expressions.Refuse(
+                access,
+                $"the serializer does not store that member; {Advice.ForPartOf(owner, Use)}"
+            );
         var step =
             PathSyntax.IsPlainName(member.Name) && !member.HasTwin ? $".{member.Name}" : PathSyntax.Quote(member.Name);
         var blank = member.Get is null ? null : Read("{}") ?? Read(SampleWithout(member.Name));
@@ -119,7 +126,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             throw Expressions.Refuse(source, "give it a position from zero, or a key of a dictionary");
         var emptied = Emptied;
         if (Expressions.IgnoresCase(Expressions.ComparerOf(emptied), source))
-            throw Expressions.Refuse(source, "its keys ignore case; use Any with Equals and OrdinalIgnoreCase");
+            throw Expressions.Refuse(source, $"its keys ignore case; {Advice.ForCaselessKey(Use)}");
         return Below(source, PathSyntax.Quote(NameOf(index)), Items.Values, ValueIn, ValueIn(emptied));
 
         object? ValueIn(object? all) => all is IDictionary pairs && pairs.Contains(index) ? pairs[index] : null;
@@ -142,7 +149,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
 
     /// <summary>An element or pair, as the <c>$</c> of a condition in <c>any</c>.</summary>
     public StoredPlace Element() =>
-        new(Source, Items.Values, Document)
+        new(Source, Items.Values, Document, Use)
         {
             PairKey = Items.Keys is { } keys ? new PartShape(keys, key => NameOf(key)) : null,
         };
@@ -201,7 +208,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             ? this
             : throw Expressions.Refuse(
                 Source,
-                "its stored form does not have the order of its values; use == or Contains, or store a number"
+                $"its stored form does not have the order of its values; {Advice.ForDisorder(Shape.Plain, Use)}"
             );
 
     /// <summary>
@@ -221,6 +228,34 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
                 ),
             ],
         };
+
+    /// <summary>
+    /// The same with a constant for null. The database can only let a stored null count as missing, so a missing value
+    /// must be read as null too, or as this constant.
+    /// </summary>
+    public StoredPlace OrElse(object? fallback)
+    {
+        if (fallback is null)
+            return this;
+        var unset = Missing.Select((_, step) => Unset.ElementAtOrDefault(step) ?? []).ToList();
+        if (
+            Missing is []
+            || Missing
+                .Zip(unset)
+                .Any(step => step.First?.Equals(fallback) == false && !step.Second.Contains(value: null))
+        )
+            throw Expressions.Refuse(
+                Source,
+                "?? can replace null here only in a member that is null where it is missing; "
+                    + $"remove its initializer or that of its owner, or {Advice.Instead(Use)}"
+            );
+        return this with
+        {
+            Fallback = fallback,
+            Missing = Array.ConvertAll(Missing, each => each ?? fallback),
+            Unset = [.. unset.Select(object?[] (each) => [.. each.Append(element: null).Distinct()])],
+        };
+    }
 
     public JsonObject ToField()
     {
@@ -256,13 +291,6 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         return json;
     }
 
-    private static string AdviceFor(Type owner) =>
-        owner == typeof(DateTime) || owner == typeof(DateTimeOffset) || owner == typeof(DateOnly)
-            ? "compare the whole time with two bounds"
-        : owner.Name == "GrainId" ? "compare the whole id"
-        : owner == typeof(string) ? $"use string.IsNullOrEmpty, or {Expressions.Instead}"
-        : Expressions.Instead;
-
     /// <summary>A time, or a number of seconds, milliseconds or ticks, that is about the present.</summary>
     private static bool IsOfClock(object? value)
     {
@@ -281,10 +309,21 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
                 < second * TimeSpan.SecondsPerDay * ClockDays;
     }
 
-    private JsonNode? WriteMissing(object? value) =>
-        Scalars.WriteMissing(value) is var json && value is string && json?.ToJsonString().Length > MaxDefaultLength
-            ? throw Expressions.Refuse(Source, $"its initial value has more than {MaxDefaultLength} bytes; shorten it")
+    private JsonNode? WriteMissing(object? value)
+    {
+        var isFallback = value is not null && ReferenceEquals(value, Fallback);
+        var json =
+            isFallback && !Shape.Plain.IsInstanceOfType(value)
+                ? Scalars.Write(value, Source)
+                : Scalars.WriteMissing(value);
+        return value is string && json?.ToJsonString().Length > MaxDefaultLength
+            ? throw Expressions.Refuse(
+                Source,
+                $"{(isFallback ? "the text behind ??" : "its initial value")} has more than {MaxDefaultLength} bytes; "
+                    + "shorten it"
+            )
             : json;
+    }
 
     /// <summary>Null unless a read makes another value of one that is stored. An owner can only be null.</summary>
     private JsonArray? WriteUnset()
@@ -321,7 +360,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         Func<object, object?> get,
         object? lacking
     ) =>
-        new(source, shape, Document)
+        new(source, shape, Document, Use)
         {
             Path = Path + step,
             Unset = Unset,

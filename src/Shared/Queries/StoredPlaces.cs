@@ -10,59 +10,71 @@ internal sealed class StoredPlaces
     /// <summary>Null for a parameter of an outer lambda, which a path cannot reach.</summary>
     private readonly Dictionary<ParameterExpression, StoredPlace?> _roots;
 
-    private StoredPlaces(Dictionary<ParameterExpression, StoredPlace?> roots) => _roots = roots;
+    private readonly Use _use;
+
+    private StoredPlaces(Dictionary<ParameterExpression, StoredPlace?> roots, Use use) => (_roots, _use) = (roots, use);
 
     /// <param name="lambda">Takes a stored value.</param>
     /// <param name="shape">Of that value; null if it is no JSON of a known serializer.</param>
-    public static StoredPlaces Of(LambdaExpression lambda, ValueShape? shape)
+    /// <param name="use">Where the lambda stands.</param>
+    public static StoredPlaces Of(LambdaExpression lambda, ValueShape? shape, Use use)
     {
         ArgumentNullException.ThrowIfNull(lambda);
         return shape is null
             ? throw Expressions.Refuse(
                 lambda,
-                "the values are not JSON of a known serializer; list them, and filter in C#"
+                $"the values are not JSON of a known serializer; {Advice.WithoutJson(use)}"
             )
-            : new(new() { [lambda.Parameters[0]] = new(lambda.Parameters[0], shape, shape) });
+            : new(new() { [lambda.Parameters[0]] = new(lambda.Parameters[0], shape, shape, use) }, use);
     }
 
-    /// <summary>The field of an order or a group.</summary>
-    public static StoredPlace KeyOf(LambdaExpression member, ValueShape? shape) =>
-        KeyForms.RequireOneForm(Of(member, shape).LocateSteady(member.Body)) switch
-        {
-            { IsUpper: true } => throw Expressions.Refuse(member.Body, "use ToLowerInvariant"),
-            { Scalars.IsScalar: true, Shape.IdParts: [] } place => place,
-            _ => throw Expressions.Refuse(member.Body, "it is stored as an object or a list; use one of its parts"),
-        };
+    /// <summary>The field of an order.</summary>
+    public static StoredPlace KeyOf(LambdaExpression member, ValueShape? shape)
+    {
+        var (place, fallback) = Of(member, shape, Use.Order).LocateKey(member.Body);
+        return place.OrElse(fallback);
+    }
+
+    /// <summary>The field of a group, and the key that <c>??</c> gives to the group of null.</summary>
+    public static (StoredPlace Place, object? Fallback) GroupOf(LambdaExpression key, ValueShape? shape) =>
+        Of(key, shape, Use.Group).LocateKey(key.Body);
 
     public static JsonObject SumOf(LambdaExpression member, ValueShape? shape)
     {
-        var places = Of(member, shape);
-        var place = places.Locate(
-            Expressions.Unwrap(member.Body)
+        var places = Of(member, shape, Use.Sum);
+        var (place, fallback) = places.LocateField(member.Body, number => places.Locate(WithoutCast(number)));
+        if (
+            !place.Scalars.IsNumber
+            || Type.GetTypeCode(place.Shape.Plain) is not (>= TypeCode.SByte and <= TypeCode.Decimal)
+        )
+            throw Expressions.Refuse(member.Body, "it is not stored as a number; add a member that is");
+
+        // Null adds nothing anyway.
+        var isZero = fallback is null || fallback.Equals(Expressions.DefaultOf(fallback.GetType()));
+        return (isZero ? place : place.OrElse(fallback)).ToField();
+
+        static Expression WithoutCast(Expression number) =>
+            Expressions.Unwrap(number)
                 is UnaryExpression { NodeType: ExpressionType.Convert, Method.DeclaringType: var target } cast
             && target == typeof(decimal)
             && cast.Method.ReturnType == target
                 ? cast.Operand
-                : member.Body
-        );
-        return
-            place.Scalars.IsNumber && Type.GetTypeCode(place.Shape.Plain) is >= TypeCode.SByte and <= TypeCode.Decimal
-            ? place.ToField()
-            : throw Expressions.Refuse(member.Body, "it is not stored as a number; add a member that is");
+                : number;
     }
 
     public static JsonObject IndexFieldOf(LambdaExpression member, ValueShape? shape, bool hasWholeIds = false)
     {
-        var places = Of(member, shape);
-        var place = Expressions.Unwrap(member.Body) switch
-        {
-            MethodCallExpression
+        var (places, body) = (Of(member, shape, Use.IndexField), Expressions.Unwrap(member.Body));
+        if (
+            body is MethodCallExpression
             {
                 Method.Name: "Select",
                 Arguments: [var list, LambdaExpression { Parameters: [var element] } selector]
-            } => places.Inside(element, places.Locate(list).Elements()).LocateSteady(selector.Body),
-            var body => places.LocateSteady(body),
-        };
+            }
+        )
+            (places, body) = (places.Inside(element, places.Locate(list).Elements()), selector.Body);
+        var (place, fallback) = places.LocateField(body, places.LocateSteady);
+        place = place.OrElse(fallback);
         if (place.Shape.FindItems() is { Keys: null })
             place = place.Elements();
         return (
@@ -75,14 +87,14 @@ internal sealed class StoredPlaces
     {
         var roots = _roots.Keys.ToDictionary(outer => outer, _ => default(StoredPlace));
         roots[element] = place;
-        return new(roots);
+        return new(roots, _use);
     }
 
     public bool IsStored(Expression expression) => Expressions.Uses(expression, _roots.Keys);
 
     public object? ValueOf(Expression value, Expression whole) =>
         IsStored(value)
-            ? throw Expressions.Refuse(whole, $"both sides depend on the stored value; {Expressions.Instead}")
+            ? throw Expressions.Refuse(whole, $"both sides depend on the stored value; {Advice.Instead(_use)}")
             : Expressions.Evaluate(value);
 
     public StoredPlace Locate(Expression expression) =>
@@ -104,7 +116,7 @@ internal sealed class StoredPlaces
                 )
                 .Item(item, Expressions.Evaluate(item.Right)),
             MethodCallExpression call when Expressions.IsOfFramework(call.Method.DeclaringType) => LocateCall(call),
-            _ => throw Expressions.Unknown(expression),
+            var other => throw Advice.Unknown(other, _use),
         };
 
     /// <summary>The dictionary, if the expression is its <c>Keys</c> or <c>Values</c>.</summary>
@@ -113,6 +125,28 @@ internal sealed class StoredPlaces
         && Locate(owner).Shape.FindItems() is { Keys: not null }
             ? owner
             : null;
+
+    private (StoredPlace Place, object? Fallback) LocateKey(Expression key) =>
+        LocateField(key, member => KeyForms.RequireOneForm(LocateSteady(member))) switch
+        {
+            ({ IsUpper: true }, _) => throw Expressions.Refuse(key, "use ToLowerInvariant"),
+            ({ Scalars.IsScalar: true, Shape.IdParts: [] }, _) found => found,
+            _ => throw Expressions.Refuse(key, "it is stored as an object or a list; use one of its parts"),
+        };
+
+    /// <summary>The place of an expression without its <c>??</c>, and its value where that place has null.</summary>
+    private (StoredPlace Place, object? Fallback) LocateField(Expression whole, Func<Expression, StoredPlace> locate)
+    {
+        if (Coalescing.Find(whole, this) is not { } found)
+            return (locate(whole), null);
+        var place = locate(found.WithMember(whole));
+        if (IsStored(found.Fallback) || place.Path != locate(found.Member).Path)
+            throw Advice.Unknown(found.Whole, _use);
+        return (
+            place,
+            Expressions.Evaluate(found.Fallback) is null ? null : Expressions.Evaluate(found.WithFallback(whole))
+        );
+    }
 
     private StoredPlace LocateSteady(Expression expression) => Locate(expression).Steady(Locate(expression));
 
@@ -134,7 +168,7 @@ internal sealed class StoredPlaces
                 IsUpper = true,
             },
             ("Trim", [var text]) when isOfText => Locate(text).As(StoredPlace.Trimmed, call),
-            _ => throw Expressions.Unknown(call),
+            _ => throw Advice.Unknown(call, _use),
         };
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
@@ -37,6 +38,15 @@ internal abstract class ValueShape(Type type)
 
     /// <summary>Whether the serializer stores the values by their members or items.</summary>
     public virtual bool HasParts => false;
+
+    /// <summary>Whether a read takes only an object, or null. An <c>object</c> of C# can be any JSON.</summary>
+    public bool NeedsObject =>
+        HasParts
+        && (
+            Plain.IsAssignableTo(typeof(IEnumerable))
+                ? Try(FindItems) is { Keys: not null }
+                : Plain.IsValueType || !Expressions.IsOfFramework(Plain)
+        );
 
     /// <summary>Of an abstract type, which no trial can create: the classes below it.</summary>
     public ValueShape[] Subclasses =>

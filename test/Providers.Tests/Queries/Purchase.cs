@@ -30,13 +30,16 @@ public sealed record EarlierAddress(string? Country);
 
 public sealed record EarlierPosition(string Sku);
 
-/// <summary>It has fewer members, and stores <see cref="Named"/> as a number.</summary>
+/// <summary>
+/// It has fewer members. It stores <see cref="Named"/> as a number, and <see cref="Due"/> with any offset.
+/// </summary>
 public sealed record EarlierPurchase(
     string? Customer,
     Stage Named,
     DateTimeOffset Placed,
     List<EarlierPosition> Lines,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] EarlierAddress? Address,
+    DateTimeOffset Due,
     bool IsOpen = true
 );
 
@@ -99,6 +102,18 @@ public record Purchase
 
     [Id(17), JsonObjectCreationHandling(JsonObjectCreationHandling.Populate)]
     public HashSet<int> Sizes { get; } = [];
+
+    [Id(18)]
+    public DateTime? Due { get; set; }
+
+    [Id(19)]
+    public DateTime Day { get; set; } = new(2027, 11, 7, 1, 30, 0, DateTimeKind.Unspecified);
+
+    [Id(20)]
+    public List<DateTime> Calls { get; set; } = [];
+
+    [Id(21)]
+    public string? Note { get; set; } = "ada";
 
     public bool IsOpen => !IsPaid;
 

@@ -19,7 +19,7 @@ internal sealed class RandomPurchases(Random random)
             Weight = Number() / 10f,
             IsPaid = Any(true, false),
             Stage = (Stage)Number(),
-            Named = (Stage)Number(),
+            Named = (Stage)random.Next(-1, 4),
             Placed = Time(),
             Tags = [.. Enumerable.Range(0, Number()).Select(_ => Text())],
             Lines = Several(() => Any(shared)).ToList(),
@@ -37,6 +37,10 @@ internal sealed class RandomPurchases(Random random)
             Stock = Several(Text).Distinct().ToDictionary(key => key, _ => Any(shared)),
             Grid = [.. Several(() => Several(Number))],
             Sizes = { Number(), Number() },
+            Due = Any<DateTime?>(Clock(), Clock(), Clock(), null),
+            Day = Clock(),
+            Calls = [.. Several(Clock)],
+            Note = Any(Text(), null),
         };
     }
 
@@ -46,7 +50,8 @@ internal sealed class RandomPurchases(Random random)
             (Stage)Number(),
             Time(),
             [.. Several(() => new EarlierPosition(Text()))],
-            Any(new EarlierAddress(Any(Text(), null)), null)
+            Any(new EarlierAddress(Any(Text(), null)), null),
+            new DateTimeOffset(Clock().Ticks, TimeSpan.Zero).ToOffset(TimeSpan.FromMinutes(30 * random.Next(-28, 29)))
         );
 
     /// <summary>Each round has every kind of comparison, and some random trees of them.</summary>
@@ -64,7 +69,7 @@ internal sealed class RandomPurchases(Random random)
     private static Drawn Leaf(Expression<Func<Purchase, bool>> comparison)
     {
         var guarded = Expression.TryCatch(
-            comparison.Body,
+            TimeRule.Apply(comparison).Body,
             Expression.Catch(typeof(SystemException), Expression.Constant(false))
         );
         return new(new SameRoot().Visit(comparison.Body), comparison.Update(guarded, comparison.Parameters).Compile());
@@ -90,6 +95,7 @@ internal sealed class RandomPurchases(Random random)
         (string?[] texts, Stage[] stages, List<int> numbers) = ([text, maybe], [other.Stage], [number, Number()]);
         var anyCase = new HashSet<string?>(texts, StringComparer.OrdinalIgnoreCase);
         var how = Any(StringComparison.Ordinal, StringComparison.OrdinalIgnoreCase);
+        var (clock, clocks) = (Clock(), new List<DateTime> { Clock(), Clock(), Clock() });
         return
         [
             p => p.Customer == maybe,
@@ -159,6 +165,33 @@ internal sealed class RandomPurchases(Random random)
             p => p.Grid.IsEmpty,
             p => p.Grid.Any(row => row.Contains(number)),
             p => p.Sizes.Contains(number),
+            p => p.Named >= other.Named,
+            p => other.Named > p.Named,
+            p => p.Due == other.Due,
+            p => p.Due != clock,
+            p => p.Due < clock,
+            p => p.Due >= clock,
+            p => clock >= p.Day,
+            p => p.Day > clock,
+            p => clocks.Contains(p.Day),
+            p => clocks.Any(each => p.Due == each),
+            p => p.Calls.Contains(clock),
+            p => p.Calls.Any(call => call != clock),
+            p => p.Calls.Any(call => call < clock),
+            p => p.Calls.All(call => call >= clock),
+            p => p.Day.Date == clock.Date,
+            p => p.Due!.Value.Date < clock,
+            p => (p.Customer ?? "ada") == text,
+            p => (p.Note ?? text) != "ada",
+            p => (p.Note ?? p.Customer) == text,
+            p => (p.Customer ?? text).ToLowerInvariant().StartsWith("ad", StringComparison.Ordinal),
+            p => texts.Contains(p.Customer ?? text),
+            p => (p.Rebate ?? number) > 0.5m,
+            p => p.Rebate.GetValueOrDefault() == 0,
+            p => (p.Gift ?? other.Gift ?? new Position("", 1)).Amount == number,
+            p => p.Lines.Any(line => (line.Sku ?? "ada") == text),
+            p => string.CompareOrdinal(p.Customer, maybe) < 0,
+            p => 0 >= string.Compare(maybe, p.Note, StringComparison.Ordinal),
         ];
     }
 #pragma warning restore CA1860, CA1862, MA0020, MA0029
@@ -173,6 +206,20 @@ internal sealed class RandomPurchases(Random random)
 
     private DateTimeOffset Time() =>
         DateTimeOffset.UnixEpoch.AddSeconds(Number() / 2.0).ToOffset(TimeSpan.FromHours(Number()));
+
+    /// <summary>
+    /// Of any kind. New York repeats the hour from 1:00 on that day, and the hours differ by its offsets and Tokyo's.
+    /// </summary>
+    private DateTime Clock()
+    {
+        var time = new DateTime(2027, 11, 7, 0, 0, 0, DateTimeKind.Utc).AddHours(Any(-9, -7.5, 0, 1.5, 4, 5.5, 6.5));
+        return Any(
+            time,
+            time.ToLocalTime(),
+            new(time.Ticks, DateTimeKind.Local),
+            new(time.Ticks, DateTimeKind.Unspecified)
+        );
+    }
 
     private sealed record Drawn(Expression Body, Func<Purchase, bool> Holds);
 

@@ -98,6 +98,22 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
         await Format.Table.CommitAsync([Format.Table.Put(Format.KeyOf(grain, State), value)], Token);
     }
 
+    /// <summary>Stores JSON that a read refuses, under the same prefix.</summary>
+    public async Task PutUnreadableAsync(string json)
+    {
+        var (value, name) = (new Blob(Encoding.UTF8.GetBytes(json), "application/json"), $"{NewName()}999");
+        if (HasGrains)
+        {
+            Assert.ThrowsAny<Exception>(() => Format.Decode<T>(value));
+            var key = Format.KeyOf(hosts.Grain<INoteGrain>(Way, name).GetGrainId(), State);
+            await Format.Table.CommitAsync([Format.Table.Put(key, value)], Token);
+            return;
+        }
+
+        await _client.Keyspace("default").PutAsync(_name + name, value, cancellationToken: Token);
+        await Assert.ThrowsAsync<System.Text.Json.JsonException>(() => Remote.GetAsync(_name + name, Token));
+    }
+
     public Task IndexAsync(params Expression<Func<T, object?>>[] fields) => IndexAsAsync(fields);
 
     /// <summary>Another class stands for an earlier form of this one.</summary>
@@ -113,7 +129,7 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
     /// <returns>Whether it used an index.</returns>
     public async Task<bool> CheckAsync(Expression<Func<T, bool>> condition, Func<T, bool>? holds = null)
     {
-        holds ??= condition.Compile();
+        holds ??= TimeRule.Apply(condition).Compile();
         var page = await Query.Where(condition).PageAsync(1000, null, Token);
         var wanted = Enumerable.Range(0, Values.Count).Where(number => holds(Values[number])).ToList();
         List<int> found = [.. NumbersOf((IEnumerable<object>)page.Items).Order()];

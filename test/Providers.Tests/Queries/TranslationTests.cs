@@ -37,6 +37,10 @@ public sealed class TranslationTests(Hosts hosts)
             () => shelf.IndexAsync(p => p.Tries, p => p.Total),
             () => shelf.IndexAsync(p => p.Gift!.Amount),
             () => shelf.IndexAsync(p => p.Lines.Select(line => line.Amount)),
+            () => shelf.IndexAsync(p => p.Due),
+            () => shelf.IndexAsync(p => p.Calls),
+            () => shelf.IndexAsync(p => p.Day),
+            () => shelf.IndexAsync(p => p.Rebate ?? 1),
             () => shelf.IndexAsync(p => p.Customer!.ToLowerInvariant()),
             () => shelf.IndexAsync(p => p.Named, p => p.Placed),
             () => shelf.IndexAsync(p => p.Address!.Country),
@@ -45,7 +49,7 @@ public sealed class TranslationTests(Hosts hosts)
             () => shelf.IndexAsync(p => p.Stage),
             () => shelf.IndexAsync(p => p.Stock["ada"].Amount),
         ];
-        await Task.WhenAll(indexes.Take(Effort.Of(3, indexes.Length)).Select(create => create()));
+        await Task.WhenAll(indexes.Take(Effort.Of(5, indexes.Length)).Select(create => create()));
         Assert.InRange(await CheckAllAsync(), 3, int.MaxValue);
 
         async Task<int> CheckAllAsync()
@@ -55,6 +59,8 @@ public sealed class TranslationTests(Hosts hosts)
                 byIndex += await shelf.CheckAsync(condition, holds) ? 1 : 0;
             await shelf.CheckOrderAsync(p => p.Tries, p => p.Total);
             await shelf.CheckOrderAsync(p => p.Rebate, p => p.Placed);
+            await shelf.CheckOrderAsync(p => p.Rebate ?? decimal.MaxValue, p => p.Customer ?? "b");
+            await shelf.CheckGroupsAsync(p => p.Note ?? "ad", p => p.Rebate ?? 7);
             await shelf.CheckGroupsAsync(p => p.Named, p => p.Tries);
             await shelf.CheckGroupsAsync(p => p.Customer, p => p.Rebate);
             await shelf.CheckGroupsAsync(p => p.Placed, p => (decimal)p.Weight);

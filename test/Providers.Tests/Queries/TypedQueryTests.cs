@@ -160,7 +160,7 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
             (p => sorted.Contains(p.Customer), "Contains"),
             (p => (int)p.Weight == 2, "p.Weight"),
             (p => p.Weight > 0.1, "p.Weight"),
-            (p => p.Named > Stage.New, "p.Named"),
+            (p => p.Customer!.CompareTo("a") > 0, "CompareTo"),
             (p => p.Placed.Year == 2030, "p.Placed.Year"),
             (p => p.Customer!.Length > 1, "p.Customer.Length"),
             (p => p.Gift == new Position("a", 1), "p.Gift"),

@@ -20,7 +20,16 @@ public sealed class QueriesAtOldNodesTests(Hosts hosts)
         await shelf.PutAsync(Enumerable.Range(0, 15).Select(_ => draw.NextEarlier()));
 
         foreach (var (condition, holds) in draw.Conditions(rounds: 6))
-            await shelf.CheckAsync(condition, holds);
+        {
+            // Outside UTC, that release has no room for more than a few comparisons of local times (CHANGELOG.md).
+            var failure = await Record.ExceptionAsync(() => shelf.CheckAsync(condition, holds));
+            if (
+                TimeZoneInfo.Local.HasSameRules(TimeZoneInfo.Utc)
+                || failure?.Message.Contains("limit is 64", StringComparison.Ordinal) != true
+            )
+                Assert.Null(failure);
+        }
+
         await shelf.CheckGroupsAsync(p => p.Stage, p => p.Total);
         await shelf.CheckOrderAsync(p => p.Tries, p => p.Total);
     }
