@@ -33,6 +33,7 @@ internal sealed class GroupTable<TKey, TFigure>(IEnumerable<KeyValuePair<TKey, T
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
     /// <summary>The serializer would throw this type too, but say only that some value is null.</summary>
+    [SuppressMessage("Usage", "MA0015", Justification = "No parameter is null, but programs catch this type.")]
     void IJsonOnSerializing.OnSerializing()
     {
         if (Keys.Any(key => key is null))

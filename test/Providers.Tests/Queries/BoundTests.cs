@@ -55,7 +55,9 @@ public sealed class BoundTests(Hosts hosts)
             Assert.Equal(text is not null, byIndex);
         }
 
+#pragma warning disable CA2251 // Users write this form too.
         await shelf.CheckAsync(p => string.CompareOrdinal(p.Customer, "a") != 0);
+#pragma warning restore CA2251
         await shelf.CheckAsync(p => string.CompareOrdinal((p.Customer ?? "B").ToLowerInvariant(), "B") > 0);
     }
 

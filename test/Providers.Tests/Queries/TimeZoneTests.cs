@@ -17,10 +17,16 @@ public sealed class TimeZoneTests
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows takes no zone from TZ");
         var start = new ProcessStartInfo(
             Path.ChangeExtension(typeof(TimeZoneTests).Assembly.Location, extension: null),
-            ["-method", $"{typeof(TimeTests).FullName}.*", "-method", $"{typeof(TranslationTests).FullName}.Random_*"]
+            [
+                "-method",
+                $"{typeof(TimeTests).FullName}.*",
+                "-method",
+                $"{typeof(TranslationTests).FullName}.{nameof(TranslationTests.Random_lambdas_over_the_states_of_grains)}",
+            ]
         )
         {
             RedirectStandardOutput = true,
+            UseShellExecute = false,
             Environment =
             {
                 ["TZ"] = zone,
