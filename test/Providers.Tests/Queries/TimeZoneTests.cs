@@ -21,7 +21,7 @@ public sealed class TimeZoneTests
                 "-method",
                 $"{typeof(TimeTests).FullName}.*",
                 "-method",
-                $"{typeof(TranslationTests).FullName}.{nameof(TranslationTests.Random_lambdas_over_the_states_of_grains)}",
+                $"*.{nameof(TranslationTests.Random_lambdas_over_the_states_of_grains)}",
             ]
         )
         {
