@@ -1,7 +1,7 @@
 namespace GrainDb.Tracker;
 
 /// <summary>Figures of the open issues.</summary>
-public sealed record Statistics(IReadOnlyDictionary<string, long> ByAssignee, long Overdue, DateTimeOffset? Oldest)
+public sealed record Statistics(IReadOnlyDictionary<string, long> ByAssignee, long Overdue)
 {
     internal static async Task<Statistics> GetAsync(Store store, CancellationToken aborted)
     {
@@ -9,8 +9,7 @@ public sealed record Statistics(IReadOnlyDictionary<string, long> ByAssignee, lo
         var open = store.Issues.Query(Keys.Issues).Where(i => i.Status == Status.Open);
         return new(
             await open.CountByAsync(i => i.Assignee ?? "(nobody)", aborted),
-            await open.Where(i => i.Due < today).CountAsync(aborted),
-            await open.MinAsync(i => (DateTimeOffset?)i.Created, aborted)
+            await open.Where(i => i.Due < today).CountAsync(aborted)
         );
     }
 }

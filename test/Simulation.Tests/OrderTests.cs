@@ -99,6 +99,19 @@ public sealed class OrderTests
         Assert.Contains("more than 10 matches", refusal.Detail, StringComparison.Ordinal);
     }
 
+    /// <summary>Both ways are longer than the sample by which a query ranks them.</summary>
+    [Theory, OnlyInCi, InlineData("a", "b"), InlineData("b", "a")]
+    public void An_order_leaves_an_index_with_too_many_keys_for_a_shorter_one(string wide, string narrow)
+    {
+        using var calm = new CalmQueries(seed: 1, maxSortedMatches: 1200);
+        foreach (var numbers in Enumerable.Range(0, 1500).Chunk(500))
+            calm.Write(numbers.Select(n => ($"k{n}", (string?)$"{{'s':'open','u':{n / 1100},'c':{n}}}")));
+        calm.CreateIndex("{'path':'$.s'}", wide);
+        calm.CreateIndex("{'path':'$.u'}", narrow);
+
+        Assert.Equal(narrow, calm.Ask(Query($"{{'and':[{Open},{{'path':'$.u','eq':0}}]}}", ByC, limit: 1)).Index);
+    }
+
     /// <summary>Waiting for a range takes time too, but then no index would help.</summary>
     [Theory, InlineData(100, "index_needed"), InlineData(QueryLimits.MaxSortedMatches, "unavailable")]
     public void An_order_that_runs_out_of_time_needs_an_index_if_it_has_passed_many_keys(int limit, string code)

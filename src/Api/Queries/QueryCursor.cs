@@ -120,8 +120,11 @@ internal static class QueryCursor
         text.Append(')');
     }
 
-    /// <summary>These can come from a clock, as in "the last seven days".</summary>
-    private static bool MayMove(string member) => member is "lt" or "lte" or "gt" or "gte" or "defaults";
+    /// <summary>
+    /// Bounds and defaults can come from a clock, as in "the last seven days". An enum can gain a name while browsers
+    /// keep their cursors.
+    /// </summary>
+    private static bool MayMove(string member) => member is "lt" or "lte" or "gt" or "gte" or "defaults" or "ranks";
 
     private static string NameOf(JsonProperty member) =>
         Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8PropertyName(member));

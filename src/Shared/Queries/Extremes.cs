@@ -13,6 +13,9 @@ internal static class Extremes
     /// </summary>
     public static IEnumerable<JsonObject> KindsOf(StoredPlace place)
     {
+        // A row without such a member is first in the order, but a read gives it any value, such as the present.
+        if (place.HasVaryingDefault)
+            place = place with { Missing = new object?[place.Missing.Length] };
         var scalars = place.Scalars;
         yield return scalars.IsTime ? AllLike(() => "2000-01-01T00:00:00Z")
         : scalars.IsNumber ? AllLike(() => 0)

@@ -56,10 +56,15 @@ internal sealed class QueryRun<TItem>(
         }
     }
 
-    /// <summary>An order would only cost time, or need an index.</summary>
-    public async ValueTask<bool> AnyAsync(CancellationToken cancellationToken) =>
-        await new QueryRun<TItem>(text with { Order = [] }, shape, read).FirstOrDefaultAsync(cancellationToken)
-            is not null;
+    /// <summary>
+    /// An order would only cost time, or need an index. Without a shape the reader may drop rows of a page, so pages of
+    /// one row could be countless.
+    /// </summary>
+    public ValueTask<bool> AnyAsync(CancellationToken cancellationToken) =>
+        AsyncEnumerable.AnyAsync(
+            new QueryRun<TItem>(text with { Order = [], Limit = shape is null ? PageSize : 1 }, shape, read),
+            cancellationToken
+        );
 
     /// <summary>The least or the greatest value of a member. It is read from the first match of that order.</summary>
     public async Task<TMember> ExtremeAsync<TMember>(
@@ -83,9 +88,10 @@ internal sealed class QueryRun<TItem>(
     /// <summary>One query gives both the sum and the count, so they are of one snapshot.</summary>
     public async Task<decimal?> AverageAsync(LambdaExpression number, CancellationToken cancellationToken)
     {
-        var isNotNull = StoredPlaces.SumOf(number, shape);
+        var isNotNull = StoredPlaces.SumOf(number, shape, out var replacesNull);
         isNotNull["ne"] = null;
-        var groups = await AddPagesAsync(Summing(number).And(isNotNull), cancellationToken);
+        var asked = replacesNull ? Summing(number) : Summing(number).And(isNotNull);
+        var groups = await AddPagesAsync(asked, cancellationToken);
         return groups.Sum(group => group.Count) is > 0 and var count ? SumOf(groups, number) / count : null;
     }
 
@@ -182,7 +188,7 @@ internal sealed class QueryRun<TItem>(
     private QueryText Summing(LambdaExpression number) =>
         text with
         {
-            Sum = StoredPlaces.SumOf(number, shape).ToJsonString(),
+            Sum = StoredPlaces.SumOf(number, shape, out _).ToJsonString(),
         };
 
     /// <summary>Two stored values can be read as one key.</summary>

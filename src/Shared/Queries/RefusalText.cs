@@ -56,7 +56,7 @@ internal static class RefusalText
             .. text.OrderLambdas.Select(each => Show(each.Body, each.Parameters[0])),
         ];
         var lambdas = string.Join(", ", fields.Select(each => $"x => {each}"));
-        return $"{message[..start]}{method}({Quote(NameFor(fields))}, {keys}, [{lambdas}]).{message[end..]}";
+        return $"{message[..start]}{method}({Quote(NameFor(keys, fields))}, {keys}, [{lambdas}]).{message[end..]}";
     }
 
     public static string Quote(string text) => JsonValue.Create(text).ToJsonString();
@@ -91,10 +91,11 @@ internal static class RefusalText
         static string PathOf(StoredPlace place) => place.Path + place.Shape.IdParts.FirstOrDefault();
     }
 
-    private static string NameFor(string[] fields)
+    private static string NameFor(string keys, string[] fields)
     {
         var words = fields.Select(each => string.Concat(each[1..].Where(char.IsAsciiLetterOrDigit)));
-        return string.Concat($"by-{string.Join('-', words)}".Take(MaxNameLength).Select(char.ToLowerInvariant));
+        var name = $"{string.Concat(keys.Where(char.IsAsciiLetterOrDigit).Take(16))}-by-{string.Join('-', words)}";
+        return string.Concat(name.TrimStart('-').Take(MaxNameLength).Select(char.ToLowerInvariant));
     }
 
     /// <summary>An expression prints indexers, conversions and captured variables in words that are no C#.</summary>

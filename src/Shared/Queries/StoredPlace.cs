@@ -39,6 +39,9 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     /// <summary>Whether it is a text in capitals, which is read as <see cref="Caseless"/>.</summary>
     public bool IsUpper { get; init; }
 
+    /// <summary>Whether <see cref="Steady"/> has replaced an initial value.</summary>
+    public bool HasVaryingDefault { get; private init; }
+
     /// <summary>Of a pair of a dictionary: the shape of its key. <see cref="Shape"/> is that of its value.</summary>
     public ValueShape? PairKey { get; init; }
 
@@ -216,18 +219,17 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     /// an order, so there it counts as the default of its type.
     /// </summary>
     /// <param name="again">The same place after other trial reads.</param>
-    public StoredPlace Steady(StoredPlace again) =>
-        this with
+    public StoredPlace Steady(StoredPlace again)
+    {
+        var varies = Missing
+            .Zip(again.Missing, (one, other) => IsOfClock(one) || (one is ValueType or string && !one.Equals(other)))
+            .ToList();
+        return this with
         {
-            Missing =
-            [
-                .. Missing.Zip(again.Missing, (one, other) =>
-                    IsOfClock(one) || (one is ValueType or string && !one.Equals(other))
-                        ? Expressions.DefaultOf(Shape.Declared)
-                        : one
-                ),
-            ],
+            Missing = [.. Missing.Zip(varies, (one, each) => each ? Expressions.DefaultOf(Shape.Declared) : one)],
+            HasVaryingDefault = varies.Contains(true),
         };
+    }
 
     /// <summary>
     /// The same with a constant for null. The database can only let a stored null count as missing, so a missing value

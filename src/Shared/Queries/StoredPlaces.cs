@@ -39,7 +39,7 @@ internal sealed class StoredPlaces
     public static (StoredPlace Place, object? Fallback) GroupOf(LambdaExpression key, ValueShape? shape) =>
         Of(key, shape, Use.Group).LocateKey(key.Body);
 
-    public static JsonObject SumOf(LambdaExpression member, ValueShape? shape)
+    public static JsonObject SumOf(LambdaExpression member, ValueShape? shape, out bool replacesNull)
     {
         var places = Of(member, shape, Use.Sum);
         var (place, fallback) = places.LocateField(member.Body, number => places.Locate(WithoutCast(number)));
@@ -50,6 +50,7 @@ internal sealed class StoredPlaces
             throw Expressions.Refuse(member.Body, "it is not stored as a number; add a member that is");
 
         // Null adds nothing anyway.
+        replacesNull = fallback is not null;
         var isZero = fallback is null || fallback.Equals(Expressions.DefaultOf(fallback.GetType()));
         return (isZero ? place : place.OrElse(fallback)).ToField();
 

@@ -138,7 +138,7 @@ public sealed class ListTests(Hosts hosts) : IDisposable
         );
 
         Assert.Contains(
-            """CreateIndexAsync<INoteGrain, Ticket>("by-assignee-created", "ticket", """
+            """CreateIndexAsync<INoteGrain, Ticket>("ticket-by-assignee-created", "ticket", """
                 + "[x => x.Assignee, x => x.Created])",
             refusal.Message,
             StringComparison.Ordinal
@@ -194,6 +194,10 @@ public sealed class ListTests(Hosts hosts) : IDisposable
         await CheckAsync(p => (int?)p.Gift!.Amount, p => p.Gift?.Amount);
         await CheckAverageAsync(p => p.Total);
         await CheckAverageAsync(p => p.Rebate);
+        await CheckAverageAsync(p => p.Rebate ?? 0);
+        await CheckAverageAsync(p => p.Rebate ?? 7);
+        await CheckAsync(p => p.Rebate ?? 7);
+        await CheckAsync(p => p.Customer ?? "");
 
         async Task CheckAsync<TMember>(Expression<Func<Purchase, TMember>> member, Func<Purchase, TMember>? of = null)
         {
@@ -207,6 +211,17 @@ public sealed class ListTests(Hosts hosts) : IDisposable
                 shelf.Values.Average(number.Compile()),
                 (decimal?)await shelf.Query.AverageAsync(number, Token)
             );
+    }
+
+    [Fact]
+    public async Task A_minimum_leaves_out_the_values_whose_member_a_read_takes_from_the_clock()
+    {
+        using var db = new GrainDbClient(hosts.Connection);
+        var (visits, stored) = (db.Keyspace<Visit>("default"), DateTimeOffset.UnixEpoch);
+        await db.Keyspace<Dictionary<string, int>>("default").PutAsync($"{_name}old", [], null, Token);
+        await visits.PutAsync($"{_name}new", new() { At = stored }, null, Token);
+
+        Assert.Equal(stored, await visits.Query(_name).MinAsync(visit => visit.At, Token));
     }
 
     [Fact]
@@ -251,4 +266,9 @@ public sealed class ListTests(Hosts hosts) : IDisposable
             null,
             Token
         );
+
+    private sealed class Visit
+    {
+        public DateTimeOffset At { get; set; } = DateTimeOffset.UtcNow;
+    }
 }

@@ -88,9 +88,9 @@ internal sealed class CalmQueries : IDisposable
         );
     }
 
-    public void CreateIndex(string fields)
+    public void CreateIndex(string fields, string name = "index")
     {
-        var index = new IndexDefinition("index", [], [], $"[{fields}]".Replace('\'', '"'));
+        var index = new IndexDefinition(name, [], [], $"[{fields}]".Replace('\'', '"'));
         Cluster.Insist("a new index", node =>
             node.Node.Queries.Indexes.CreateAsync(
                 QueriedKeys.Keyspace,

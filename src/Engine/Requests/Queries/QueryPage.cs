@@ -42,7 +42,7 @@ internal sealed class QueryPage(
                 Refusal ??= failure;
             else if (plan.NeedsWideIndex && !pair.IsWide)
                 Refusal ??= plan.Index.NotReady("it is from release 0.4.0, and still gets further entries");
-            else if (await TryIndexAsync(plan, pair) is { } page)
+            else if (await TryIndexAsync(plan, pair, hasOtherWay: plan != plans[^1]) is { } page)
                 return page;
         }
 
@@ -66,7 +66,7 @@ internal sealed class QueryPage(
             var pair = isInPresent
                 ? (await waits.WaitAsync(plan.Index, _request.Consistency, Share(2), cancellationToken)).OrThrow()
                 : new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt);
-            return (await ByIndexAsync(plan, pair, budget))!;
+            return (await ByIndexAsync(plan, pair, budget, hasOtherWay: false))!;
         }
         catch (GrainDbException) when (plan.Index.FindEntries(context.Catalog.Current!) is null)
         {
@@ -78,12 +78,12 @@ internal sealed class QueryPage(
 
     private bool Sorts(IndexPlan plan) => query.Order is not [] && !plan.IsOrdered;
 
-    private async Task<QueryResult?> TryIndexAsync(IndexPlan plan, IndexProgress pair)
+    private async Task<QueryResult?> TryIndexAsync(IndexPlan plan, IndexProgress pair, bool hasOtherWay)
     {
         try
         {
             // A range of entries can be away although the indexer answers. Then a scan needs time too.
-            return await ByIndexAsync(plan, pair, Share(2));
+            return await ByIndexAsync(plan, pair, Share(2), hasOtherWay);
         }
         catch (GrainDbException exception)
         {
@@ -92,9 +92,9 @@ internal sealed class QueryPage(
         }
     }
 
-    private async Task<QueryResult?> ByIndexAsync(IndexPlan plan, IndexProgress pair, TimeBudget time)
+    private async Task<QueryResult?> ByIndexAsync(IndexPlan plan, IndexProgress pair, TimeBudget time, bool hasOtherWay)
     {
-        var page = Sorts(plan) ? await SortAsync(ReadAsync, time) : await ReadAsync(_request.From);
+        var page = Sorts(plan) ? await SortAsync(ReadAsync, time, hasOtherWay) : await ReadAsync(_request.From);
         return page?.Next is { } next
             ? page with
             {
@@ -109,12 +109,16 @@ internal sealed class QueryPage(
     }
 
     private async Task<QueryResult?> ByScanAsync() =>
-        query.Order is [] ? await ScanAsync(_request.From) : await SortAsync(ScanAsync, budget);
+        query.Order is [] ? await ScanAsync(_request.From) : await SortAsync(ScanAsync, budget, hasOtherWay: false);
 
-    private async Task<QueryResult?> SortAsync(Func<QueryPosition?, Task<QueryResult>> readPart, TimeBudget time)
+    private async Task<QueryResult?> SortAsync(
+        Func<QueryPosition?, Task<QueryResult>> readPart,
+        TimeBudget time,
+        bool hasOtherWay
+    )
     {
         var sorted = new SortedPage(query, context, time, cancellationToken);
-        var page = await sorted.ReadAsync(readPart);
+        var page = await sorted.ReadAsync(readPart, hasOtherWay);
         Load = sorted.Load;
         return page;
     }

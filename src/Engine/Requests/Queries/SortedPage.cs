@@ -33,36 +33,37 @@ internal sealed class SortedPage(
     /// <summary>Once a list has begun, it is read to its end.</summary>
     private bool IsBounded => _request.From is null;
 
+    private Failure OutOfTime =>
+        Failure.NotApplied(
+            ErrorCode.Unavailable,
+            $"the time was over after {_figures.Keys} keys of an order without a usable index"
+        );
+
     /// <param name="readPart">Gives the digest of a part of the matches: of the first, or from a position on.</param>
-    /// <returns>Null if the order needs an index. <see cref="Load"/> tells why.</returns>
+    /// <param name="hasOtherWay">Whether another index fits. It may be far shorter than a way with many keys.</param>
+    /// <returns>Null if the order needs an index, or should take the other way. <see cref="Load"/> tells why.</returns>
     /// <exception cref="GrainDbException">The keys cannot be read.</exception>
-    public async Task<QueryResult?> ReadAsync(Func<QueryPosition?, Task<QueryResult>> readPart)
+    public async Task<QueryResult?> ReadAsync(Func<QueryPosition?, Task<QueryResult>> readPart, bool hasOtherWay)
     {
-        try
+        var first = await readPart(null);
+        for (var part = first; ; )
         {
-            var first = await readPart(null);
-            for (var part = first; ; part = await readPart(part.Next))
+            Add(part.Page);
+            if (Load == SortLoad.TooManyMatches || (hasOtherWay && _figures.Examined > context.MaxSortedMatches))
+                return null;
+            if (part.Next is null)
+                return await ToPageAsync(first);
+            try
             {
-                Add(part.Page);
-                if (Load == SortLoad.TooManyMatches)
-                    return null;
-                if (part.Next is null)
-                    return await ToPageAsync(first);
-                if (budget.IsOver)
-                    throw new GrainDbException(
-                        Failure.NotApplied(
-                            ErrorCode.Unavailable,
-                            $"the time was over after {_figures.Keys} keys of an order without a usable index"
-                        )
-                    );
+                part = budget.IsOver ? throw new GrainDbException(OutOfTime) : await readPart(part.Next);
             }
-        }
-        catch (GrainDbException late)
-            when (late.Failure.Code == ErrorCode.Unavailable && IsBounded && Load == SortLoad.MuchTime)
-        {
-            // The time mostly ends within a call to a range, which then looks unavailable.
-            Load = SortLoad.TooMuchTime;
-            return null;
+            catch (GrainDbException late)
+                when (late.Failure.Code == ErrorCode.Unavailable && IsBounded && Load == SortLoad.MuchTime)
+            {
+                // The time mostly ends within a call to a range, which then looks unavailable.
+                Load = SortLoad.TooMuchTime;
+                return null;
+            }
         }
     }
 
