@@ -99,7 +99,10 @@ public sealed class StateQuery<T> : IAsyncEnumerable<StoredState<T>>
         CancellationToken cancellationToken = default
     ) => _run.ExtremeAsync<TMember?>(member, isMax: true, found => found.State, cancellationToken);
 
-    /// <summary>Counts the matches with each value of a member. Null is a key too.</summary>
+    /// <summary>
+    /// Counts the matches with each value of a member. Null is a key too, which neither JSON nor a dictionary takes. So
+    /// give it a name, as in <c>x =&gt; x.Assignee ?? "none"</c>.
+    /// </summary>
     /// <exception cref="NotSupportedException">A match has null, and the type of the keys does not.</exception>
     public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(
         Expression<Func<T, TKey>> key,

@@ -18,7 +18,7 @@ public sealed record QueryBody
     [Description("Only keys that end with this text.")]
     public string? Suffix { get; init; }
 
-    [Description("At most 64 conditions in 16 levels."), Shapes(typeof(QueryCondition))]
+    [Description("At most 256 conditions in 24 levels."), Shapes(typeof(QueryCondition))]
     public JsonElement? Where { get; init; }
 
     [Description("Up to 8 fields. More than 100000 matches need an index. Without it no order is promised.")]

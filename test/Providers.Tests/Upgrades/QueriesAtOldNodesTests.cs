@@ -20,16 +20,7 @@ public sealed class QueriesAtOldNodesTests(Hosts hosts)
         await shelf.PutAsync(Enumerable.Range(0, 15).Select(_ => draw.NextEarlier()));
 
         foreach (var (condition, holds) in draw.Conditions(rounds: 6))
-        {
-            // Outside UTC, that release has no room for more than a few comparisons of local times (CHANGELOG.md).
-            var failure = await Record.ExceptionAsync(() => shelf.CheckAsync(condition, holds));
-            if (
-                TimeZoneInfo.Local.HasSameRules(TimeZoneInfo.Utc)
-                || failure?.Message.Contains("limit is 64", StringComparison.Ordinal) != true
-            )
-                Assert.Null(failure);
-        }
-
+            await shelf.CheckAsync(condition, holds);
         await shelf.CheckGroupsAsync(p => p.Stage, p => p.Total);
         await shelf.CheckOrderAsync(p => p.Tries, p => p.Total);
     }
@@ -77,6 +68,38 @@ public sealed class QueriesAtOldNodesTests(Hosts hosts)
         await shelf.IndexAsync(p => p.IsPaid, p => p.Placed);
 
         Assert.True(await shelf.CheckAsync(p => !p.IsPaid));
+    }
+
+    /// <summary>This release adds a test that each value is an object, for which an old node has no room.</summary>
+    [LongFact]
+    public async Task A_query_with_as_many_conditions_as_that_release_allows_is_still_answered()
+    {
+        await using var node = await ReleasedNode.StartAsync();
+        using var client = new GrainDbClient(node.Connection);
+        var orders = client.Keyspace<Purchase>("default");
+        foreach (var total in (int[])[64, 65, 66])
+            await orders.PutAsync($"o/{total}", new() { Total = total }, cancellationToken: Token);
+        var query = Enumerable
+            .Range(1, 8)
+            .Select(eighth => eighth * 8)
+            .Aggregate(orders.Query("o/"), (some, n) =>
+                some.Where(p =>
+                    p.Total != n
+                    && p.Total != n - 1
+                    && p.Total != n - 2
+                    && p.Total != n - 3
+                    && p.Total != n - 4
+                    && p.Total != n - 5
+                    && p.Total != n - 6
+                    && p.Total != n - 7
+                )
+            );
+
+        var first = await query.PageAsync(1, null, Token);
+        var second = await query.PageAsync(1, first.Cursor, Token);
+
+        Assert.Equal([65, 66], first.Items.Concat(second.Items).Select(each => each.Value.Total));
+        Assert.DoesNotContain('~', first.Cursor!);
     }
 
     [LongFact]
