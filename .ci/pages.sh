@@ -13,6 +13,7 @@ code_of() { # page language [heading]: its blocks, or only those between that he
 }
 
 # Each line is a command that must succeed, or `# ` and the output of the one before, where `…` matches any text.
+# `curl -i` may get an error, whose status its answer must then show.
 # The commands run in this shell, so their variables stay, and their background jobs end with the check.
 follow() { # page heading
     local lines line command pattern
@@ -23,7 +24,7 @@ follow() { # page heading
             # shellcheck disable=SC2053 # it is a pattern
             [[ $(<"$scratch/answer.log") == $pattern ]] || fail $'\n'"$1: $command did not answer $line"
         else
-            command=$line
+            command=${line/curl -i /curl -i --no-fail-with-body }
             eval "${command//curl /curl -sS --fail-with-body --max-time $hanging_seconds }" \
                 >"$scratch/answer.log" </dev/null || fail $'\n'"$1: $command failed"
         fi
