@@ -1,3 +1,4 @@
+using System.Runtime.Serialization;
 using System.Text;
 
 namespace GrainDb.Client;
@@ -5,10 +6,20 @@ namespace GrainDb.Client;
 /// <summary>A value of any bytes, with its media type. Text and byte arrays convert by themselves.</summary>
 /// <param name="Bytes">The bytes. Do not change them afterwards.</param>
 /// <param name="MediaType">Such as <c>image/png</c>; at most 255 characters.</param>
-public readonly record struct Blob(ReadOnlyMemory<byte> Bytes, string MediaType)
+[DataContract]
+public readonly record struct Blob(ReadOnlyMemory<byte> Bytes, [property: DataMember] string MediaType)
 {
     /// <summary>The bytes as text.</summary>
+    [DataMember]
     public string Text => Encoding.UTF8.GetString(Bytes.Span);
+
+    /// <summary>For Newtonsoft.Json, as in <see cref="Key"/>.</summary>
+    [DataMember]
+    private string Base64
+    {
+        get => Convert.ToBase64String(Bytes.Span);
+        init => Bytes = Convert.FromBase64String(value);
+    }
 
     /// <summary>Text of the type <c>text/plain</c>, stored as UTF-8.</summary>
     /// <param name="text">The text.</param>

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Runtime.Serialization;
 using System.Text;
 using GrainDb.Client.Http;
 using GrainDb.Shared;
@@ -7,6 +8,7 @@ namespace GrainDb.Client;
 
 /// <summary>A key: 1 to 4 096 bytes, usually text. A string converts by itself.</summary>
 /// <remarks>Its JSON is an object with the bytes in base64. <see cref="KeyTextConverter"/> writes text.</remarks>
+[DataContract]
 public readonly struct Key : IEquatable<Key>
 {
     /// <summary>
@@ -32,6 +34,17 @@ public readonly struct Key : IEquatable<Key>
 
     /// <summary>The bytes. A serializer stores a key as this member, and sets it when it reads one.</summary>
     public ReadOnlyMemory<byte> Bytes { get; init; }
+
+    /// <summary>
+    /// For Newtonsoft.Json, which writes only the length of <see cref="Bytes"/>. States have that under the name Bytes,
+    /// so this needs another. System.Text.Json ignores data contracts.
+    /// </summary>
+    [DataMember]
+    private string Base64
+    {
+        get => Convert.ToBase64String(Bytes.Span);
+        init => Bytes = Convert.FromBase64String(value);
+    }
 
     /// <summary>The same as <see cref="Key(string)"/>.</summary>
     /// <param name="text">The text.</param>

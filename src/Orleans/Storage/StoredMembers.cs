@@ -66,8 +66,9 @@ internal sealed class StoredMembers
         // The binary serializer of an old storage has stored it, whatever JSON is told.
         if (kind == StoredAs.Copy && marks.Any(mark => mark is IdAttribute))
             return false;
+        // The contracts of Key and Blob store their bytes through another member, so those must still come back.
         var needsMark =
-            type.IsDefined(typeof(DataContractAttribute))
+            (type.IsDefined(typeof(DataContractAttribute)) && type.Namespace != "GrainDb.Client")
             || type.GetCustomAttribute<Newtonsoft.Json.JsonObjectAttribute>()?.MemberSerialization
                 == Newtonsoft.Json.MemberSerialization.OptIn;
         return (needsMark && !marks.Any(IsIncluded))
