@@ -23,6 +23,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     private readonly List<(RawKey Key, Blob? Value, UniqueRule[] Rules)> _values = [];
     private Session? _firstSession;
     private bool _readsExactly;
+    private bool _isFromJson;
 
     /// <summary>
     /// Identifies the transaction: however often it is sent with the same key within the server's guarantee, ten
@@ -55,11 +56,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     internal Dictionary<(string Keyspace, Key Key), int> Writes { get; } = [];
 
     /// <summary>Its JSON has only the settings, and a request without its writes would commit and do nothing.</summary>
-    void IJsonOnDeserializing.OnDeserializing() =>
-        throw new NotSupportedException(
-            $"The JSON of a {nameof(TransactionRequest)} lacks its checks, reads and writes. "
-                + "Store the data from which you build the request."
-        );
+    void IJsonOnDeserializing.OnDeserializing() => _isFromJson = true;
 
     /// <summary>Checks that a key has a version.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
@@ -255,6 +252,10 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     {
         const string Path = "/v1/transact";
         const string MediaType = "application/json";
+        if (_isFromJson && _checks.Count + _reads.Count + _writes.Count == 0)
+            throw new InvalidOperationException(
+                "The request was read from JSON, which lacks its checks, reads and writes. Add them before you send it."
+            );
         if (IsRepetition && IdempotencyKey is null)
             throw new InvalidOperationException($"{nameof(IsRepetition)} needs an {nameof(IdempotencyKey)}.");
         var body = ToJson(added);

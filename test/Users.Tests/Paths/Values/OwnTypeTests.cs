@@ -119,7 +119,6 @@ public sealed partial class OwnTypeTests(Databases databases)
             KeyRange.Prefix("a"),
             LocalKeyRange.Prefix("a"),
             ReadLevel.Eventual,
-            request,
             await databases.Client.TransactAsync(request, Ending),
         ];
         var page = await databases.InCluster.Keyspace<int>("default").Query(_key).PageAsync(1, cursor: null, Ending);
@@ -128,6 +127,18 @@ public sealed partial class OwnTypeTests(Databases databases)
             Assert.All(AllOptions, options => Assert.Throws<NotSupportedException>(() => RoundTrip(value, options)));
         foreach (var value in others)
             await Assert.ThrowsAsync<NotSupportedException>(() => (Task)StoreAndReadAsync((dynamic)value));
+    }
+
+    [Fact]
+    public async Task A_request_from_JSON_is_refused_until_it_has_something_to_do()
+    {
+        var numbers = databases.Client.Keyspace<int>("default");
+        var request = JsonSerializer.Deserialize<TransactionRequest>($$"""{"IdempotencyKey":"{{Guid.NewGuid()}}"}""")!;
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => databases.Client.TransactAsync(request, Ending));
+        await databases.Client.TransactAsync(request.Put(numbers, _key, 7), Ending);
+
+        Assert.Equal(7, (await numbers.GetAsync(_key, Ending))!.Value);
     }
 
     [Fact]
