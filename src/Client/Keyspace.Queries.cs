@@ -25,7 +25,12 @@ public sealed partial class Keyspace<T>
         IReadOnlyList<Expression<Func<T, object?>>> fields,
         CancellationToken cancellationToken = default
     ) =>
-        BuildIndexAsync(name, new QueryText(prefix.Bytes, Suffix: "").ToIndex(fields, Format.Shape), cancellationToken);
+        new QueryText(prefix.Bytes, Suffix: "").BuildIndexAsync(
+            fields,
+            Format.Shape,
+            definition => BuildIndexAsync(name, definition, cancellationToken),
+            refusal => refusal is GrainDbException { Code: "index_exists" }
+        );
 
     /// <summary>Deletes an index, whether or not it exists.</summary>
     public async Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>

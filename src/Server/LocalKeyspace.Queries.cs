@@ -24,11 +24,11 @@ public sealed partial class LocalKeyspace<T>
         IReadOnlyList<Expression<Func<T, object?>>> fields,
         CancellationToken cancellationToken = default
     ) =>
-        _node.Queries.BuildIndexAsync(
-            Name,
-            name,
-            new QueryText(KeyText.Encode(prefix), Suffix: "").ToIndex(fields, Format.Shape),
-            cancellationToken
+        new QueryText(KeyText.Encode(prefix), Suffix: "").BuildIndexAsync(
+            fields,
+            Format.Shape,
+            definition => _node.Queries.BuildIndexAsync(Name, name, definition, cancellationToken),
+            refusal => refusal is Interfaces.Errors.GrainDbException { Failure.Code: ErrorCode.IndexExists }
         );
 
     /// <summary>Deletes an index, whether or not it exists.</summary>

@@ -66,23 +66,13 @@ internal sealed class StateQueries(
         where TGrain : IAddressable
     {
         var (keys, shape) = (KeysOf<TState>(GrainTypeOf<TGrain>(), stateName), ShapeOf<TState>());
-        return BuildAsync(IndexName(name), keys.ToIndex(fields, shape));
-
-        async Task BuildAsync(string index, byte[] definition)
-        {
-            try
-            {
-                await states.Table.BuildIndexAsync(index, definition, cancellationToken);
-            }
-            catch (GrainDbStorageException refusal) when (refusal.Code == "index_exists")
-            {
-                // Release 0.4.0 took a grain's id as a whole. That narrows nothing, but must not stop a start.
-                var earlier = keys.ToIndex(
-                    fields.Select(each => StoredPlaces.IndexFieldOf(each, shape, hasWholeIds: true))
-                );
-                await states.Table.BuildIndexAsync(index, earlier, cancellationToken);
-            }
-        }
+        var index = IndexName(name);
+        return keys.BuildIndexAsync(
+            fields,
+            shape,
+            definition => states.Table.BuildIndexAsync(index, definition, cancellationToken),
+            refusal => refusal is GrainDbStorageException { Code: "index_exists" }
+        );
     }
 
     public Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>

@@ -52,7 +52,17 @@ internal sealed class KeyForms
     /// <summary>The condition that a place has one of some keys, in any form.</summary>
     public JsonObject In(StoredPlace place, object?[] keys)
     {
-        var bytes = place with
+        var whole = place with { Shape = new PartShape(_shape.Plain, _shape.Write) };
+        return Conditions.Join(
+            "or",
+            Conditions.In(whole, keys.Where(key => key is null || _shape.Write(key) is JsonValue)),
+            Conditions.In(BytesOf(place), keys.OfType<object>())
+        );
+    }
+
+    /// <summary>The member of the object that conditions compare, and that an index must therefore have.</summary>
+    public StoredPlace BytesOf(StoredPlace place) =>
+        place with
         {
             Path = place.Path + (PathSyntax.IsPlainName(_name) ? $".{_name}" : PathSyntax.Quote(_name)),
             Shape = new PartShape(_shape.Plain, key => Base64Of(key)),
@@ -60,13 +70,6 @@ internal sealed class KeyForms
             // A text has no such member either. Otherwise it was left out because the key is empty.
             Missing = [.. place.Missing, HasText ? null : Expressions.DefaultOf(_shape.Plain)],
         };
-        var whole = place with { Shape = new PartShape(_shape.Plain, _shape.Write) };
-        return Conditions.Join(
-            "or",
-            Conditions.In(whole, keys.Where(key => key is null || _shape.Write(key) is JsonValue)),
-            Conditions.In(bytes, keys.OfType<object>())
-        );
-    }
 
     private string Base64Of(object key) =>
         _shape.Write(key) switch

@@ -80,6 +80,40 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
         return ToIndex(fields.Select(each => StoredPlaces.IndexFieldOf(each, shape)));
     }
 
+    /// <summary>
+    /// Builds an index, or accepts the one that an earlier release has made of the same fields. Release 0.5.0 took a
+    /// key as a whole, and 0.4.0 also a grain's id. That narrows nothing, but must not stop a start.
+    /// </summary>
+    /// <param name="fields">Of the index.</param>
+    /// <param name="shape">Of the values.</param>
+    /// <param name="build">Sends a definition.</param>
+    /// <param name="isIndexExists">Whether an error says that the index has another definition.</param>
+    public Task BuildIndexAsync(
+        IEnumerable<LambdaExpression> fields,
+        ValueShape? shape,
+        Func<byte[], Task> build,
+        Func<Exception, bool> isIndexExists
+    )
+    {
+        List<byte[]> definitions = [ToIndex(fields, shape), Earlier(hasWholeIds: false), Earlier(hasWholeIds: true)];
+        return BuildAsync([.. definitions.DistinctBy(Convert.ToBase64String)]);
+
+        byte[] Earlier(bool hasWholeIds) =>
+            ToIndex(fields.Select(each => StoredPlaces.IndexFieldOf(each, shape, hasWholeIds, hasWholeKeys: true)));
+
+        async Task BuildAsync(byte[][] left)
+        {
+            try
+            {
+                await build(left[0]);
+            }
+            catch (Exception refusal) when (left.Length > 1 && isIndexExists(refusal))
+            {
+                await BuildAsync(left[1..]);
+            }
+        }
+    }
+
     private byte[] Write(params (string Name, JsonNode? Value)[] members)
     {
         var json = new JsonObject { ["prefix64"] = Base64Url.EncodeToString(Prefix.Span), ["suffix"] = Suffix };

@@ -63,7 +63,12 @@ internal sealed class StoredPlaces
                 : number;
     }
 
-    public static JsonObject IndexFieldOf(LambdaExpression member, ValueShape? shape, bool hasWholeIds = false)
+    public static JsonObject IndexFieldOf(
+        LambdaExpression member,
+        ValueShape? shape,
+        bool hasWholeIds = false,
+        bool hasWholeKeys = false
+    )
     {
         var (places, body) = (Of(member, shape, Use.IndexField), Expressions.Unwrap(member.Body));
         if (
@@ -78,6 +83,8 @@ internal sealed class StoredPlaces
         place = place.OrElse(fallback);
         if (place.Shape.FindItems() is { Keys: null })
             place = place.Elements();
+        if (!hasWholeKeys && place.Shape.KeyForms is { HasText: false } keys)
+            place = keys.BytesOf(place);
         return (
             !hasWholeIds && place.Shape.IdParts is [var telling, ..] ? place.IdPart(telling) : place
         ).ToIndexField();

@@ -208,6 +208,42 @@ public sealed partial class KeyMemberTests(Databases databases)
         );
     }
 
+    [Fact, OnlyInCi]
+    public async Task An_index_on_a_key_serves_its_conditions()
+    {
+        await StoreAsync(asText: false);
+        var (comments, one) = (Open<Comment>("generated"), new Key("issues/1"));
+
+        await comments.CreateIndexAsync("by-key", _prefix, [c => c.Issue], Ending);
+        var page = await comments.Query(_prefix).Where(c => c.Issue == one).PageAsync(9, null, Ending);
+        await comments.DeleteIndexAsync("by-key", Ending);
+
+        Assert.Equal(("by-key", one), (page.Index, Assert.Single(page.Items).Value.Issue));
+    }
+
+    [Fact, OnlyInCi]
+    public async Task An_index_that_the_last_release_has_made_of_a_whole_key_is_accepted_and_no_other()
+    {
+        var (comments, inSilo) = (Open<Comment>("generated"), databases.InCluster.Keyspace<Comment>("default"));
+        using var released = new StringContent(
+            $$$"""{"prefix":"{{{_prefix}}}","fields":[{"path":"$.issue"}]}""",
+            null,
+            "application/json"
+        );
+        (
+            await databases.Node.Http.PutAsync("/v1/keyspaces/default/indexes/whole-key", released, Ending)
+        ).EnsureSuccessStatusCode();
+
+        await comments.CreateIndexAsync("whole-key", _prefix, [c => c.Issue], Ending);
+        await inSilo.CreateIndexAsync("whole-key", _prefix, [c => c.Issue], Ending);
+        var other = await Assert.ThrowsAsync<GrainDbException>(() =>
+            comments.CreateIndexAsync("whole-key", _prefix, [c => c.Parent], Ending)
+        );
+        await comments.DeleteIndexAsync("whole-key", Ending);
+
+        Assert.Equal("index_exists", other.Code);
+    }
+
     private Keyspace<T> Open<T>(string resolver) =>
         resolver switch
         {
