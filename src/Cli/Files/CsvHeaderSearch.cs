@@ -38,7 +38,13 @@ internal sealed class CsvHeaderSearch(SourceText text, RowLayout layout, CsvOpti
         ReadHead();
         if (options.HeaderLine is null && !_isHeadCut && _head.TrueForAll(string.IsNullOrWhiteSpace))
             return null;
-        var found = _delimiters.Select(Search).OfType<Candidate>().OrderBy(Rank).ToList();
+        var found = _delimiters
+            .Select(each => Search(each, layout.IsHeader))
+            .OfType<Candidate>()
+            .OrderBy(Rank)
+            .ToList();
+        if (found is [] && Search(_delimiters[0], layout.IsHeaderOfOneColumn) is { } narrow)
+            found.Add(narrow);
         for (
             Line = _firstLine;
             Line <= (found is [var first, ..] ? first.Header.Record.LastLine : LastCandidate);
@@ -80,13 +86,13 @@ internal sealed class CsvHeaderSearch(SourceText text, RowLayout layout, CsvOpti
         _isHeadCut = text.Peek() >= 0;
     }
 
-    private Candidate? Search(string delimiter)
+    private Candidate? Search(string delimiter, Func<string[], bool> isHeader)
     {
         var titles = new List<CsvRecord>();
         for (var line = _firstLine; line <= LastCandidate; )
         {
             var record = RecordAt(line, delimiter);
-            if (layout.IsHeader(record.Cells))
+            if (isHeader(record.Cells))
                 return new(new CsvHeader(record, delimiter), titles);
             titles.Add(record);
             // A title is free text, so a quote that it leaves open does not hide the next line.

@@ -18,6 +18,9 @@ internal sealed class CsvRecordReader(SourceText text, RowLayout layout, CsvOpti
     /// <summary>The line of the header, once it is found.</summary>
     public long HeaderLine { get; private set; }
 
+    /// <summary>The header, once it is found, if that was a guess.</summary>
+    public CsvRecord? GuessedHeader { get; private set; }
+
     /// <summary>Whether the file has all columns of an export, once the header is found.</summary>
     public bool IsExport { get; private set; }
 
@@ -29,6 +32,7 @@ internal sealed class CsvRecordReader(SourceText text, RowLayout layout, CsvOpti
         var widths = new RowWidths(header, mayOmit: !layout.IsOwnTable);
         var doubts = new RowDoubts(header, layout, options, warnings);
         doubts.CheckHeader();
+        GuessedHeader = doubts.IsHeaderGuessed ? header.Record : null;
 
         Line = header.Record.LastLine + 1;
         var splitter = new CsvSplitter(text, Line, header.Delimiter[0], header.Trims);
@@ -123,7 +127,7 @@ internal sealed class CsvRecordReader(SourceText text, RowLayout layout, CsvOpti
 
         // Some programs leave out empty cells at the end. But a single cell is more likely a remark, or has another
         // delimiter.
-        if (cells.Length == 1)
+        if (cells.Length == 1 && names.Skip(1).Any(name => name.Length > 0))
             throw new VerbException(
                 $"The line has only the cell '{Shown.Cut(cells[0], 40)}', and the header has {names.Length}. "
                     + "Complete or delete it."

@@ -27,6 +27,9 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
     /// <summary>The lines above the header, once all rows are read.</summary>
     public long SkippedLines { get; private set; }
 
+    /// <summary>The header if no name and no option has told it from other lines, once all rows are read.</summary>
+    public CsvRecord? GuessedHeader { get; private set; }
+
     /// <summary>Where the file may mean something else than was read, once all rows are read.</summary>
     public IReadOnlyList<string> Warnings { get; private set; } = [];
 
@@ -74,11 +77,19 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
         while (Next() is { } row)
         {
             last = (reader.Line, row, records.Current.Fields);
+            if (layout.FindPartWithSeparator(records.Current.Fields) is { } part)
+                doubts.Add(
+                    "separator",
+                    reader.Line,
+                    $"has a / in '{Shown.Cut(part, 40)}', and that also separates the parts of its key. "
+                        + "So different rows can get one key. To keep them apart, add --number-rows."
+                );
             yield return (reader.Line, row);
         }
 
         RequireUnchanged();
         SkippedLines = reader is CsvRecordReader { HeaderLine: > 1 } csv ? csv.HeaderLine - 1 : 0;
+        GuessedHeader = (reader as CsvRecordReader)?.GuessedHeader;
         Warnings = [.. doubts.All, .. WarnOfContent(reader, last)];
 
         Row? Next()

@@ -192,6 +192,7 @@ internal sealed class ImportVerb : KeyspaceVerb
     {
         var rows = 0L;
         string? repetition;
+        string? problem;
         using (var progress = output.Progress())
         using (var keys = new RepeatedKeys())
         {
@@ -205,8 +206,19 @@ internal sealed class ImportVerb : KeyspaceVerb
             }
 
             repetition = Describe(keys.Count(cancellationToken), file, cancellationToken);
+            problem = keys.Problem;
         }
 
+        if (problem is not null)
+            output.Note(
+                $"Not all keys could be checked for repeats, which needs a temporary file ({problem}). "
+                    + "Later rows may replace more rows than import says."
+            );
+        if (file.GuessedHeader is { } header)
+            output.Note(
+                $"Line {header.Line} counts as the header: {Shown.Cut(string.Join(", ", header.Filled))}. "
+                    + "If it is a title or a row, give --header-line, or add a header."
+            );
         if (file.SkippedLines > 0)
             output.Note($"Skipped {Shown.Count(file.SkippedLines, "line")} above the header.");
         var warnings = repetition is null ? file.Warnings : [.. file.Warnings, repetition];
@@ -307,6 +319,8 @@ internal sealed class ImportVerb : KeyspaceVerb
     private static void Summarize(Output output, Importer importer, CancellationToken cancellationToken)
     {
         var replaced = importer.Repeated?.Count(cancellationToken).Rows ?? 0;
+        if (importer.Repeated?.Problem is { } problem)
+            output.Note($"Not all replaced rows could be counted ({problem}).");
         var keys = importer.Imported - replaced;
         var summary =
             replaced == 0

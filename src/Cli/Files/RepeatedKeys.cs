@@ -10,7 +10,8 @@ namespace GrainDb.Cli.Files;
 /// long numbers. It sorts hashes of the keys, and those of a large file in a temporary file: an external merge sort.
 /// </summary>
 /// <param name="runLength">How many rows it sorts in memory. Each such run needs 3 KiB for the merge.</param>
-internal sealed class RepeatedKeys(int runLength = 1 << 18) : IDisposable
+/// <param name="createFile">By default <see cref="ImportFile.CreateTemporary"/>.</param>
+internal sealed class RepeatedKeys(int runLength = 1 << 18, Func<FileStream>? createFile = null) : IDisposable
 {
     private const int RowsPerRead = 128;
 
@@ -22,16 +23,36 @@ internal sealed class RepeatedKeys(int runLength = 1 << 18) : IDisposable
     private readonly List<HashedRow> _newest = [];
     private FileStream? _runs;
 
+    /// <summary>Why it has stopped, so that it counts only among the rows of one run. Null if it has not.</summary>
+    public string? Problem { get; private set; }
+
     public void Add(long line, Key key)
     {
+        if (Problem is not null)
+            return;
         // Among 10^12 keys, two share a hash of 128 bits with a chance of 10^-15.
         var hash = XxHash128.HashToUInt128(key.Bytes.Span);
         _newest.Add(new((ulong)(hash >> 64), (ulong)hash, line));
         if (_newest.Count < runLength)
             return;
         _newest.Sort(Order);
-        (_runs ??= ImportFile.CreateTemporary()).Write(MemoryMarshal.AsBytes(CollectionsMarshal.AsSpan(_newest)));
-        _newest.Clear();
+        try
+        {
+            _runs ??= (createFile ?? ImportFile.CreateTemporary)();
+            // Past the stream's buffer, which would fail again when it is closed.
+            RandomAccess.Write(
+                _runs.SafeFileHandle,
+                MemoryMarshal.AsBytes(CollectionsMarshal.AsSpan(_newest)),
+                _runs.Length
+            );
+            _newest.Clear();
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            Problem = exception.Message.TrimEnd('.');
+            _runs?.Dispose();
+            _runs = null;
+        }
     }
 
     /// <summary>Call it after the last <see cref="Add"/>.</summary>

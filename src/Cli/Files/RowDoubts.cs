@@ -13,8 +13,8 @@ internal sealed class RowDoubts(CsvHeader header, RowLayout layout, CsvOptions o
     private bool _isFirstRow = true;
     private long _lineAfterLoneReturn;
 
-    /// <summary>Whether the header is only the first line with several cells, as a title or a row can be.</summary>
-    private bool IsHeaderGuessed => layout.TakesAnyHeader && options.HeaderLine is null;
+    /// <summary>Whether the header is only the first line that could be one, as a title or a row can be.</summary>
+    public bool IsHeaderGuessed => layout.TakesAnyHeader && options.HeaderLine is null;
 
     public void CheckHeader()
     {

@@ -46,7 +46,8 @@ internal sealed partial class RowLayout(Key prefix, OwnColumns? own, ExpiryParse
         own?.InHeader switch
         {
             null => "the columns key and value",
-            [] => "at least two columns",
+            [] => "a column",
+            [var only] when own.NumbersRows => $"the column '{only}'",
             [var only] => $"the column '{only}' and at least one other",
             var all => $"the columns '{string.Join("' and '", all)}'",
         };
@@ -67,6 +68,18 @@ internal sealed partial class RowLayout(Key prefix, OwnColumns? own, ExpiryParse
                 && normal.Exists(name => name is "value" or "value64" or "json")
             : normal.Count > 1 && own.InHeader.All(name => normal.Contains(Field.Normalize(name)));
     }
+
+    /// <summary>Numbered rows need no column for the key. This counts only if no line is a wider header.</summary>
+    public bool IsHeaderOfOneColumn(string[] names) =>
+        own is { NumbersRows: true }
+        && names.Where(name => !string.IsNullOrWhiteSpace(name)).ToList() is [var only]
+        && own.InHeader.All(name => Field.Normalize(name) == Field.Normalize(only));
+
+    /// <summary>The parts <c>a/b</c> and <c>c</c> make the same key as <c>a</c> and <c>b/c</c>.</summary>
+    public string? FindPartWithSeparator(List<Field> fields) =>
+        own is { Keys.Count: > 1, NumbersRows: false }
+            ? own.Keys.Select(name => KeyTextOf(Find(fields, name))).FirstOrDefault(part => part.Contains('/'))
+            : null;
 
     /// <summary>Whether a row has the name that spreadsheets give to their line of sums.</summary>
     public bool LooksLikeTotal(Row row, List<Field> fields)

@@ -70,11 +70,47 @@ public sealed class OwnTableTests(CliCluster fixture)
     [InlineData("a,b\n7,x\n7,y\n", "--number-rows --key-from a", "7/0000000001 7/0000000002")]
     [InlineData("a,b\n7,x\n", "--number-rows --value-from b", "0000000001")]
     [InlineData("country,2020\nNA,1\n", "--number-rows --header-line 1", "0000000001")]
+    [InlineData("name\nAda\n\n\"Lee, Bob\"\n", "--number-rows", "0000000001 0000000002")]
+    [InlineData("name\nLee; Bob\n", "--number-rows --header-line 1", "0000000001")]
+    [InlineData("Title\nname\nAda\n", "--number-rows --value-from name", "0000000001")]
+    [InlineData("name\nAda\n", "--number-rows --key-from name", "Ada/0000000001")]
+    [InlineData("a,b\nx/y,z\n", "--key-from a", "x/y")]
+    [InlineData("a,b\nx/y,z\n", "--key-from a --key-from b --number-rows", "x/y/z/0000000001")]
     public async Task A_key_has_its_columns_and_then_the_number_of_its_row(string file, string options, string keys) =>
         Assert.Equal(
             keys.Split(' '),
             (await Offline.Piping(file).SucceedsAsync(DryRun($"{options} --strict"))).Members("key")
         );
+
+    [Theory]
+    [InlineData("Ada,London\nBob,Paris\n", "--number-rows", "Line 1 counts as the header: Ada, London.")]
+    [InlineData("Ada\nBob\n", "--number-rows", "Line 1 counts as the header: Ada.")]
+    [InlineData("a,b\n1,2\n", "--number-rows --header-line 1", "")]
+    [InlineData("a,b\n1,2\n", "--number-rows --key-from a", "")]
+    public async Task A_note_names_a_header_that_is_guessed(string file, string options, string note) =>
+        Assert.Equal(
+            note,
+            (await Offline.Piping(file).SucceedsAsync(DryRun($"{options} --strict"))).Errors.Split(" If it is")[0]
+        );
+
+    [Theory]
+    [InlineData("a,b\nx,y\nx,y/z\n", "line 3 has a / in 'y/z'")]
+    [InlineData("{\"a\":\"x/y\",\"b\":1}", "line 1 has a / in 'x/y'")]
+    public Task A_separator_in_a_part_of_a_key_gets_a_warning(string file, string warning) =>
+        Offline.Piping(file).FailsAsync(2, warning, DryRun("--key-from a --key-from b --strict"));
+
+    [Fact]
+    public void Without_a_temporary_file_the_count_of_repeated_keys_stops_and_says_why()
+    {
+        var missing = Path.Combine(Path.GetTempPath(), $"{Guid.NewGuid():N}", "runs");
+        using var repeated = new RepeatedKeys(runLength: 3, () => File.Create(missing));
+
+        foreach (var (line, key) in "abaab".Index())
+            repeated.Add(line, $"{key}");
+
+        Assert.Equal(new(Rows: 1, FirstLine: 2, ReplacedLine: 0), repeated.Count(CancellationToken.None));
+        Assert.Contains(missing, repeated.Problem, StringComparison.Ordinal);
+    }
 
     [Fact]
     public Task A_title_that_may_be_taken_for_the_header_of_numbered_rows_gets_a_warning() =>
