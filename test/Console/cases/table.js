@@ -151,16 +151,38 @@ export function tableCases() {
 
     scenario(
         'the table explains a read that fails, and goes on by itself',
-        { role: 'reader', refused: /status of 429/ },
+        { role: 'reader', refused: /status of 503/ },
         async tab => {
             await putJson('refused/a', { n: 'one' });
             const isRead = url => url.searchParams.has('key64');
-            await tab.page.route(isRead, route => route.fulfill({ status: 429, json: { detail: 'Too many reads.' } }));
+            await tab.page.route(isRead, route => route.fulfill({ status: 503, json: { detail: 'No quorum.' } }));
             await tab.visit('keys', { prefix: 'refused/' });
-            await tab.sees('Too many reads.', 'Values');
+            await tab.sees('No quorum.', 'Values');
             await tab.sees('not loaded', 'Values');
             await tab.page.unroute(isRead);
             await tab.sees('one', 'Values');
+        },
+    );
+
+    scenario(
+        'the table waits for Retry-After, and then reads more slowly without an error',
+        { role: 'reader', refused: /status of 429/ },
+        async tab => {
+            for (const name of 'abcdef') await putJson(`limited/${name}`, { n: `value ${name}` });
+            const times = [];
+            const refusal = { status: 429, headers: { 'Retry-After': '7' }, json: { detail: 'Too many reads.' } };
+            await tab.page.route(
+                url => url.searchParams.has('key64'),
+                route => (times.push(performance.now()) <= 4 ? route.fulfill(refusal) : route.fallback()),
+            );
+            await tab.visit('keys', { prefix: 'limited/' });
+            await tab.sees('the other values follow slowly', 'Values');
+            assert.equal(await tab.page.getByText('Too many reads.').count(), 0);
+            await tab.sees('value f', 'Values');
+
+            // Only least times, which a slow machine cannot break.
+            assert.equal(times.length, 10);
+            assert.ok(times[4] - times[3] >= 7000 && times[9] - times[3] >= 7000 + 5 * 250, `reads at ${times}`);
         },
     );
 }

@@ -23,7 +23,7 @@ export function valuesCard(keyspace, rows, pager) {
     if (!rows?.length) return card('Values', empty('Choose a folder or a key, or type the name of a key above.'));
     return card(
         'Values',
-        loaded(watchPreviews(keyspace, rows), ({ previews, error }) => {
+        loaded(watchPreviews(keyspace, rows), ({ previews, error, isWaiting }) => {
             const { columns, further } = columnsOf(rows.map(({ name }) => previews.get(name)?.members ?? []));
             const sizes = sizeOfAll(previews);
             return [
@@ -31,6 +31,7 @@ export function valuesCard(keyspace, rows, pager) {
                 h('div.sideways', { tabindex: 0 }, table(rows, previews, columns)),
                 note(
                     `${count(rows.length, 'key')} on this page. `,
+                    isWaiting && 'The node limits the rate of reads, so the other values follow slowly. ',
                     further > 0 && `Open a key to see ${count(further, 'further member')}. `,
                     [...previews.values()].some(({ isCut }) => isCut) &&
                         `The table reads the first ${size(PREVIEW_BYTES)} of a value. `,
