@@ -2,7 +2,7 @@ using GrainDb.Client;
 
 namespace GrainDb.Tracker;
 
-/// <summary>Each type has a prefix of its own, because a query takes everything under its prefix for one type.</summary>
+/// <summary>Each type has its own prefix, because a query takes every object under a prefix for one type.</summary>
 internal static class Keys
 {
     public const string Users = "users/";
