@@ -121,10 +121,10 @@ internal static class QueryCursor
     }
 
     /// <summary>
-    /// Bounds and defaults can come from a clock, as in "the last seven days". An enum can gain a name while browsers
-    /// keep their cursors.
+    /// These can come from a clock, as in "the last seven days". Ranks may not move: a position has a rank's number,
+    /// which would then stand for another name.
     /// </summary>
-    private static bool MayMove(string member) => member is "lt" or "lte" or "gt" or "gte" or "defaults" or "ranks";
+    private static bool MayMove(string member) => member is "lt" or "lte" or "gt" or "gte" or "defaults";
 
     private static string NameOf(JsonProperty member) =>
         Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8PropertyName(member));

@@ -33,6 +33,7 @@ internal sealed class QueryPage(
             IndexPlan.AllFor(query, map.Indexes),
             map.Keyspace.Partitioning
         );
+        (IndexPlan Plan, IndexProgress Pair)? left = null;
         foreach (var plan in plans.TakeWhile((_, place) => place == 0 || !half.IsOver))
         {
             if (Load == SortLoad.TooManyMatches && Sorts(plan))
@@ -44,8 +45,17 @@ internal sealed class QueryPage(
                 Refusal ??= plan.Index.NotReady("it is from release 0.4.0, and still gets further entries");
             else if (await TryIndexAsync(plan, pair, hasOtherWay: plan != plans[^1]) is { } page)
                 return page;
+            else if (Refusal is null && Load < SortLoad.TooManyMatches)
+                left ??= (plan, pair);
         }
 
+        // The index that was left for its many keys is still better than a scan, if the other one could not serve.
+        if (
+            left is var (longer, progress)
+            && Load != SortLoad.TooManyMatches
+            && await TryIndexAsync(longer, progress, hasOtherWay: false) is { } late
+        )
+            return late;
         return Load == SortLoad.TooManyMatches ? null : await ByScanAsync();
     }
 
