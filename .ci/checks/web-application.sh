@@ -36,14 +36,16 @@ start_tracker
 follow $page 'Filter, sort and page a list'
 follow $page 'Count and group'
 
-# A browser that connects again gets what it has missed, and nothing twice.
-start feed curl -sN "$tracker/feed" -H "Last-Event-ID: $(date -u -d '-20 minutes' +%FT%TZ)"
-await feed '"status":"Closed"'
-await feed 'id: ' 5
+# A page gets what has changed since its list. When it connects again it gets what it has missed, and nothing twice.
+feed=$tracker/feed?from=$(sed 's/.*"asOf":"\([^"]*\)".*/\1/' page.json)
+curl -fsS "$tracker/issues" --json '{"title":"After the list"}' >/dev/null
+start feed curl -sN "$feed"
+await feed 'id: '
 crash feed
-last=$(sed -n 's/^id: //p' feed.log | tail -n 1)
+expect "the first event" 1 "$(grep -c '"title":"After the list"' feed.log)"
+last=$(sed -n 's/^id: //p' feed.log)
 curl -fsS "$tracker/issues" --json '{"title":"Missed"}' >/dev/null
-start feed curl -sN "$tracker/feed" -H "Last-Event-ID: $last"
+start feed curl -sN "$feed" -H "Last-Event-ID: $last"
 await feed '"title":"Missed"'
 expect "the events after the last id" 1 "$(grep -c '^data: ' feed.log)"
 expect "the feed of yesterday" 410 "$(curl -s -m "$hanging_seconds" -o /dev/null -w '%{http_code}' "$tracker/feed" \

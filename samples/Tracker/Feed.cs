@@ -7,6 +7,7 @@ internal static class Feed
 {
     public static IResult Follow(
         Store store,
+        string? from,
         [FromHeader(Name = "Last-Event-ID")] string? last,
         HttpContext context,
         IHostApplicationLifetime lifetime
@@ -16,7 +17,7 @@ internal static class Feed
         context.Response.RegisterForDispose(lifetime.ApplicationStopping.Register(context.Abort));
         return TypedResults.ServerSentEvents(
             store
-                .Issues.WatchAsync(Keys.Issues, from: last)
+                .Issues.WatchAsync(Keys.Issues, last ?? from)
                 .Where(change => !change.IsDeleted)
                 .Select(change => new SseItem<Issue?>(change.Value) { EventId = change.Cursor })
         );

@@ -10,7 +10,7 @@ public sealed record IssueForm(
     DateOnly? Due = null
 );
 
-public sealed record IssueList(long? Total, IReadOnlyList<Issue> Issues, string? Cursor);
+public sealed record IssueList(long? Total, IReadOnlyList<Issue> Issues, string AsOf, string? Cursor);
 
 internal static class Issues
 {
@@ -56,6 +56,6 @@ internal static class Issues
             .WithoutSnapshot()
             .PageAsync(limit, cursor, aborted);
         long? total = string.IsNullOrEmpty(cursor) ? await query.CountAsync(aborted) : null;
-        return new(total, [.. page.Items.Select(item => item.Value)], page.Cursor);
+        return new(total, [.. page.Items.Select(item => item.Value)], page.ReadTimestamp, page.Cursor);
     }
 }

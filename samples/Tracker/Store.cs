@@ -18,6 +18,10 @@ internal sealed class Store(GrainDbClient db)
     {
         await db.CreateKeyspaceAsync(Name);
         await Issues.CreateIndexAsync("by-priority", Keys.Issues, [i => i.Status, i => i.Priority, i => i.Created]);
-        await Issues.CreateIndexAsync("by-assignee", Keys.Issues, [i => i.Assignee, i => i.Status]);
+        await Issues.CreateIndexAsync(
+            "by-assignee",
+            Keys.Issues,
+            [i => i.Assignee, i => i.Status, i => i.Priority, i => i.Created]
+        );
     }
 }
