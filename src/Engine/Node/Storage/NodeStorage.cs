@@ -276,8 +276,12 @@ internal sealed class NodeStorage
         if (IsThere(DirectoryOf(range)))
             Files.Rename(DirectoryOf(range), AsidePathOf(range, replica));
         Files.SyncDirectory(_rangesDirectory);
-        Tails.SetAside(range, replica);
-        Unlist(range, () => Manifest.Unlist(range, replica));
+        Tails.KeepCopy(range, replica);
+
+        // The replica is not retired, and its directory may come back. So its tail goes only after its entry.
+        lock (_manifestLock)
+            Manifest.Unlist(range, replica);
+        Unlist(range, changeManifest: null);
         return true;
     }
 
@@ -442,13 +446,13 @@ internal sealed class NodeStorage
     }
 
     /// <summary>The last step of each removal. No tail can be parked between its two parts.</summary>
-    private void Unlist(RangeId range, Action changeManifest)
+    private void Unlist(RangeId range, Action? changeManifest)
     {
         Room.Release(DirectoryOf(range));
         lock (_manifestLock)
         {
             Tails.Delete(range);
-            changeManifest();
+            changeManifest?.Invoke();
         }
 
         NodeStorageLog.Removed(_logger, range);

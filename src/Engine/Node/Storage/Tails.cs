@@ -72,7 +72,7 @@ internal sealed class Tails(
         if (loss is not null)
         {
             NodeStorageLog.JournalLost(logger, loss, 1);
-            SetAside(range, owner.Id);
+            KeepCopy(range, owner.Id);
         }
 
         lock (manifestLock)
@@ -88,12 +88,24 @@ internal sealed class Tails(
         }
     }
 
-    /// <summary>Keeps a parked tail that no log will take. Only an operator deletes it.</summary>
-    public void SetAside(RangeId range, Guid replica)
+    /// <summary>
+    /// Gives a parked tail that no log will take a second name, under which only an operator deletes it. It keeps its
+    /// first name while the manifest lists it, because its log may still open if the manifest cannot be changed.
+    /// </summary>
+    public void KeepCopy(RangeId range, Guid replica)
     {
         if (!files.FileExists(PathOf(range)))
             return;
-        files.Rename(PathOf(range), FreeAsidePath(range, replica));
+        var (first, tail) = (AsidePathOf(range, replica), DurableFile.ReadAll(files, PathOf(range)));
+        var aside = first;
+        for (
+            var number = 2;
+            files.FileExists(aside) && !DurableFile.ReadAll(files, aside).SequenceEqual(tail);
+            number++
+        )
+            aside = $"{first}-{number}";
+        if (!files.FileExists(aside))
+            files.Link(PathOf(range), aside);
         files.SyncDirectory(node);
     }
 
@@ -218,15 +230,6 @@ internal sealed class Tails(
             return manifest.Find(range) is { IsOpened: true } entry && !manifest.IsRemoved(range, replica)
                 ? entry
                 : null;
-    }
-
-    private string FreeAsidePath(RangeId range, Guid replica)
-    {
-        var first = AsidePathOf(range, replica);
-        var aside = first;
-        for (var number = 2; files.FileExists(aside); number++)
-            aside = $"{first}-{number}";
-        return aside;
     }
 
     private string AsidePathOf(RangeId range, Guid replica) => $"{PathOf(range)}.aside-{replica:N}";

@@ -129,6 +129,23 @@ public sealed class ParkedTailTests : IDisposable
     }
 
     [Fact]
+    public void A_replica_that_could_not_be_set_aside_keeps_its_tail_and_one_copy_of_it()
+    {
+        _rig.Absence = new(First, AbsenceKind.NotFound);
+        _rig.Storage.Close();
+        var storage = Start(_rig.Disk, () => _rig.Absence);
+        _rig.Disk.Faults = operation =>
+            operation.Path.Contains("manifest", StringComparison.Ordinal) ? DiskFault.InputOutput : DiskFault.None;
+
+        for (var round = 0; round < 2; round++)
+            Assert.ThrowsAny<IOException>(() => storage.TrySetAside(RangeOf(0), _rig[0].Replica));
+
+        _rig.Disk.Faults = _ => DiskFault.None;
+        Assert.Single(_rig.Disk.ListFiles(Node), name => name.StartsWith("tail-1.aside-", StringComparison.Ordinal));
+        _rig.AssertWhole(_rig.Disk.AfterProcessKill());
+    }
+
+    [Fact]
     public void A_replica_that_was_away_when_the_journal_was_lost_comes_back_without_its_vote()
     {
         var (disk, away) = (_rig.Disk.AfterProcessKill(), new Absence(First, AbsenceKind.NotFound));
@@ -186,7 +203,7 @@ public sealed class ParkedTailTests : IDisposable
         foreach (var content in new byte[] { 1, 2, 3 })
         {
             DurableFile.Replace(_rig.Disk, Parked, [content]);
-            tails.SetAside(RangeOf(0), _rig[0].Replica);
+            tails.KeepCopy(RangeOf(0), _rig[0].Replica);
         }
 
         Assert.Equal(3, _rig.Disk.ListFiles(Node).Count(name => name.Contains(".aside-", StringComparison.Ordinal)));
