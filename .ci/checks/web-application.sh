@@ -48,6 +48,7 @@ curl -fsS "$tracker/issues" --json '{"title":"Missed"}' >/dev/null
 start feed curl -sN "$feed" -H "Last-Event-ID: $last"
 await feed '"title":"Missed"'
 expect "the events after the last id" 1 "$(grep -c '^data: ' feed.log)"
+curl -fsS -X POST "$database/v1/admin/gc" >/dev/null # until its first collection a new database has all changes
 expect "the feed of yesterday" 410 "$(curl -s -m "$hanging_seconds" -o /dev/null -w '%{http_code}' "$tracker/feed" \
     -H "Last-Event-ID: $(date -u -d '-1 day' +%FT%TZ)")"
 stop tracker
