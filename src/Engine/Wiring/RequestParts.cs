@@ -104,11 +104,7 @@ internal sealed class RequestParts : IDisposable
 
     public ClientTransactions OneRequest { get; }
 
-    public void Dispose()
-    {
-        Open.Stop();
-        Search.Dispose();
-    }
+    public void Dispose() => Open.Stop();
 
     private CoordinatorContext NewContext(
         NodeEnvironment host,

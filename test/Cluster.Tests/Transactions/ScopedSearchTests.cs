@@ -15,7 +15,7 @@ namespace GrainDb.Cluster.Tests.Transactions;
 /// What a request with an API key makes ranges do for a transaction whose coordinator is lost. The keys' scopes lie in
 /// the left range. The right one never answers.
 /// </summary>
-public sealed class ScopedSearchTests : IDisposable
+public sealed class ScopedSearchTests
 {
     private const string Writer = "00000000000000a1";
     private const string Reader = "00000000000000a2";
@@ -51,8 +51,6 @@ public sealed class ScopedSearchTests : IDisposable
     }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
-
-    public void Dispose() => _search.Dispose();
 
     [Fact]
     public async Task No_range_is_asked_for_an_id_that_a_client_can_compute()

@@ -112,7 +112,7 @@ public sealed class TransactionSearchTests
 
     private async Task<TransactionView?> FindAsync(TimeSpan age)
     {
-        using var search = new TransactionSearch(
+        var search = new TransactionSearch(
             _ranges.Cache,
             _ranges.Nodes,
             coordinators: null!,

@@ -28,7 +28,7 @@ internal sealed class TransactionSearch(
     Elections elections,
     HybridLogicalClock clock,
     TimeProvider time
-) : IDisposable
+)
 {
     private static readonly TimeSpan CoordinatorTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -44,9 +44,7 @@ internal sealed class TransactionSearch(
     /// </summary>
     private const int MaxFences = 16;
 
-    private readonly SemaphoreSlim _fences = new(MaxFences);
-
-    public void Dispose() => _fences.Dispose();
+    private readonly AsyncSlots _fences = new(MaxFences, time);
 
     /// <summary>Whether a transaction of this id can have begun, not too long ago.</summary>
     public bool MayHaveBegun(TransactionId transaction)
@@ -201,7 +199,7 @@ internal sealed class TransactionSearch(
     )
     {
         var budget = new TimeBudget(time, timeout);
-        if (!await TryEnterFencesAsync(timeout, cancellationToken))
+        if (!await _fences.TryEnterAsync(timeout, cancellationToken))
             return Unknown(transaction, "its coordinator is lost, and there was no time to ask the ranges");
         try
         {
@@ -228,7 +226,7 @@ internal sealed class TransactionSearch(
         }
         finally
         {
-            _fences.Release();
+            _fences.Leave();
         }
     }
 
@@ -272,23 +270,6 @@ internal sealed class TransactionSearch(
         : catalog.Current is { } snapshot && TransactionRanges.MayBeForgotten(snapshot, transaction)
             ? Unknown(transaction, "its outcome is no longer stored")
         : new(transaction, TransactionStatus.Aborted, Timestamp.Zero, why);
-
-    private async Task<bool> TryEnterFencesAsync(TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        if (timeout <= TimeSpan.Zero)
-            return false;
-        using var late = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
-        try
-        {
-            await _fences.WaitAsync(either.Token);
-            return true;
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return false;
-        }
-    }
 
     private const string Aborted = "it was aborted: a conflict, or its coordinator was lost before the commit";
 
