@@ -328,13 +328,7 @@ public sealed class GrainDbClient : IDisposable
     )
     {
         ArgumentNullException.ThrowIfNull(work);
-        options ??= new TransactionOptions();
-        return await ClientInstruments.ObserveAsync(
-            TransactionOperation,
-            keyspace: null,
-            () => RepeatAsync(work, options, cancellationToken),
-            _ => null
-        );
+        return await ObserveAsync(work, work, options, cancellationToken);
     }
 
     /// <inheritdoc cref="TransactAsync{T}(Func{Transaction, Task{T}}, TransactionOptions, CancellationToken)"/>
@@ -345,12 +339,13 @@ public sealed class GrainDbClient : IDisposable
     )
     {
         ArgumentNullException.ThrowIfNull(work);
-        return TransactAsync(
+        return ObserveAsync(
             async transaction =>
             {
                 await work(transaction);
                 return true;
             },
+            work,
             options,
             cancellationToken
         );
@@ -386,23 +381,41 @@ public sealed class GrainDbClient : IDisposable
     /// </summary>
     public void Dispose() => _transport.Dispose();
 
+    private async Task<T> ObserveAsync<T>(
+        Func<Transaction, Task<T>> work,
+        Delegate callersWork,
+        TransactionOptions? options,
+        CancellationToken cancellationToken
+    ) =>
+        await ClientInstruments.ObserveAsync(
+            TransactionOperation,
+            keyspace: null,
+            () => RepeatAsync(work, callersWork, options ?? new(), cancellationToken),
+            _ => null
+        );
+
     private Task<T> RepeatAsync<T>(
         Func<Transaction, Task<T>> work,
+        Delegate callersWork,
         TransactionOptions options,
         CancellationToken cancellationToken
     )
     {
-        var attempts = new TransactionAttempts<QualifiedKey>(options.Claim ?? [], options.RetryFor);
+        var attempts = new TransactionAttempts<QualifiedKey>(
+            options.UseClaims ? options.Claim ?? [] : null,
+            options.RetryFor,
+            static key => key.Keyspace,
+            () => DelegatePace.Of(callersWork),
+            TimeProvider.System
+        );
         return attempts.RunAsync<T, GrainDbException>(
             async () =>
             {
-                using var link = await TransactionLink.BeginAsync(
-                    _transport,
-                    options,
-                    attempts.SentClaim,
-                    cancellationToken
+                var claim = attempts.Claim;
+                using var link = await TransactionLink.BeginAsync(_transport, options, claim, cancellationToken);
+                attempts.NoteBegin(
+                    couldQueue: link.TakesWrites && (claim is not { Keys: [_, ..] } || link.ClaimedKeys.Length > 0)
                 );
-                attempts.AreClaimsTaken = link.TakesWrites;
                 return await new Transaction(_transport, link, options, attempts).RunAsync(work, cancellationToken);
             },
             static failed => RetryRules.IsOverForTransaction(failed.Failure),
@@ -410,7 +423,7 @@ public sealed class GrainDbClient : IDisposable
             (failed, pause) =>
             {
                 ClientInstruments.CountRetry(TransactionOperation, keyspace: null, failed.Failure);
-                return _transport.PauseAsync(pause, cancellationToken);
+                return _transport.PauseAsync(pause + failed.Failure.RetryAfter, cancellationToken);
             }
         );
     }

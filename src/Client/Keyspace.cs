@@ -192,7 +192,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(change);
-        var update = new KeyUpdate(_transport.Time, _transport.Timeout);
+        await using var rounds = UpdateRounds.Begin(_transport, cancellationToken);
         while (true)
         {
             var read = await At(ReadLevel.Linearizable).FetchAsync(key, "", cancellationToken);
@@ -221,10 +221,9 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
                 };
             }
 
-            if (!update.Repeats(isMismatch: true, out var pause))
+            if (!await rounds.TryWaitAsync((Name, key.Bytes)))
                 throw new GrainDbException(mismatch!);
             ClientInstruments.CountRetry("update", Name, mismatch!);
-            await _transport.PauseAsync(pause, cancellationToken);
         }
     }
 

@@ -22,8 +22,6 @@ namespace GrainDb.Client;
 /// </summary>
 public sealed class Transaction
 {
-    private static readonly TimeSpan RollbackLimit = TimeSpan.FromSeconds(1);
-
     private readonly Transport _transport;
     private readonly TransactionCalls _calls = new(detail => new GrainDbException(
         Failure.TransactionExpired,
@@ -53,7 +51,7 @@ public sealed class Transaction
     {
         (_transport, _link, _options, _attempts, _session) = (transport, link, options, attempts, options.Session);
         foreach (var value in link.Open.Claimed ?? [])
-            _claimed[attempts.Claim[value.Index]] = value;
+            _claimed[link.ClaimedKeys[value.Index]] = value;
     }
 
     /// <summary>The snapshot that it reads.</summary>
@@ -76,6 +74,7 @@ public sealed class Transaction
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
+        _attempts.NoteScan(keyspace.Name);
         return new(_transport, keyspace.Format, $"{_link.Path}/kv/{UrlPath.Segment(keyspace.Name)}", range, path =>
             _link.Ask(HttpMethod.Get, path).Named("scan", keyspace.Name)
         )
@@ -190,20 +189,29 @@ public sealed class Transaction
     internal async Task<T> RunAsync<T>(Func<Transaction, Task<T>> work, CancellationToken cancellationToken)
     {
         _cancellation = cancellationToken;
-        T result;
+        var isCommitSent = false;
         try
         {
-            result = await _calls.RunAsync(() => work(this), cancellationToken);
+            var result = await _calls.RunAsync(() => work(this), cancellationToken);
+            _transport.Transactions.Note(_attempts.Keys);
+            isCommitSent = !cancellationToken.IsCancellationRequested;
+            await CommitAsync(cancellationToken);
+            return result;
         }
-        catch
+        catch when (!isCommitSent)
         {
-            await RollBackAsync();
+            await _link.RollBackAsync();
+            throw;
+        }
+        catch (Exception exception) when (_link.ClaimedKeys.Length > 0 && !IsOver(exception))
+        {
+            // The commit may never have arrived. If it has, the rollback waits for it, and the caller must not.
+            ClaimRules.Forget(_link.RollBackAsync());
             throw;
         }
 
-        _transport.Transactions.Note(_attempts.Keys);
-        await CommitAsync(cancellationToken);
-        return result;
+        static bool IsOver(Exception exception) =>
+            exception is GrainDbException failed && RetryRules.IsOverForTransaction(failed.Failure);
     }
 
     /// <summary>The read for new methods.</summary>
@@ -348,16 +356,6 @@ public sealed class Transaction
         );
         (await _transport.SendAsync(_link.Share(call.Named("commit")), cancellationToken)).Require();
     }
-
-    /// <summary>
-    /// Frees what the node keeps for the transaction. If that fails, the node does it by itself after some seconds.
-    /// </summary>
-    private Task<Answer> RollBackAsync() =>
-        _transport.TryAsync(
-            _link.Share(_link.Ask(HttpMethod.Post, $"{_link.Path}/rollback")),
-            RollbackLimit,
-            CancellationToken.None
-        );
 
     private string PathOf(QualifiedKey key) => key.Key.PathBelow($"{_link.Path}/kv", key.Keyspace);
 }

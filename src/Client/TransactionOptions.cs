@@ -12,6 +12,12 @@ public sealed class TransactionOptions
     /// </summary>
     public IReadOnlyList<QualifiedKey>? Claim { get; init; }
 
+    /// <summary>
+    /// Whether it queues for busy keys. True by default. With false it pauses for a random time after each conflict,
+    /// and <see cref="Claim"/> is ignored. It then rarely wins a key for which other transactions queue.
+    /// </summary>
+    public bool UseClaims { get; init; } = true;
+
     /// <summary>Whether it only reads. It then never meets a conflict.</summary>
     public bool IsReadOnly { get; init; }
 

@@ -139,5 +139,6 @@ internal static class EngineServices
             Fronts = ActivatorUtilities.CreateInstance<TransactionFronts>(provider),
             Secrets = SecretNumbers.Next,
             OnTransactionAnswered = TransactionInstruments.Answered,
+            OnClaimEnded = TransactionInstruments.ClaimEnded,
         };
 }

@@ -25,11 +25,18 @@ public sealed class LocalDatabase
     );
 
     private readonly NodeAccess _node;
+    private readonly bool _usesClaims;
 
-    internal LocalDatabase(NodeAccess node) => _node = node;
+    internal LocalDatabase(NodeAccess node, bool usesClaims = true) => (_node, _usesClaims) = (node, usesClaims);
 
     /// <summary>Defines, starts and steers sagas.</summary>
     public LocalSagas Sagas => field ??= new(_node);
+
+    /// <summary>
+    /// The same database, whose <c>TransactAsync</c> never queues for busy keys, not even for named ones. It pauses for
+    /// a random time after each conflict, and so rarely wins a key for which other transactions queue.
+    /// </summary>
+    public LocalDatabase WithoutClaims() => new(_node, usesClaims: false);
 
     /// <summary>A keyspace whose values are bytes.</summary>
     public LocalKeyspace<byte[]> Keyspace(string name) => new(_node, name, Bytes);
@@ -164,18 +171,8 @@ public sealed class LocalDatabase
         CancellationToken cancellationToken = default
     )
     {
-        ArgumentNullException.ThrowIfNull(claim);
         ArgumentNullException.ThrowIfNull(work);
-        var attempts = new TransactionAttempts<(string Keyspace, string Key)>(claim, _node.Timeout);
-        return await attempts.RunAsync<T, GrainDbException>(
-            () => LocalTransaction.AttemptAsync(_node, work, isolation, attempts, cancellationToken),
-            static failed => MayRunAgain(failed.Failure),
-            static failed =>
-                failed.Failure.Code == ErrorCode.TransactionConflict
-                    ? failed.Failure.Keys.Select(key => (key.Keyspace, Encoding.UTF8.GetString(key.Key.Span)))
-                    : null,
-            (_, pause) => Task.Delay(pause, cancellationToken)
-        );
+        return await RepeatAsync(claim, work, work, isolation, cancellationToken);
     }
 
     /// <summary>Runs a transaction that first queues for the busy keys in <paramref name="claim"/>.</summary>
@@ -187,13 +184,14 @@ public sealed class LocalDatabase
     )
     {
         ArgumentNullException.ThrowIfNull(work);
-        return TransactAsync(
+        return RepeatAsync(
             claim,
             async transaction =>
             {
                 await work(transaction);
                 return true;
             },
+            work,
             isolation,
             cancellationToken
         );
@@ -218,6 +216,36 @@ public sealed class LocalDatabase
     /// <summary>Returns why the node cannot serve now, or null if it can. Use it in a readiness probe.</summary>
     public Task<string?> WhyNotReadyAsync(CancellationToken cancellationToken = default) =>
         _node.Readiness.WhyNotAsync(cancellationToken);
+
+    private async Task<T> RepeatAsync<T>(
+        IEnumerable<(string Keyspace, string Key)> claim,
+        Func<LocalTransaction, Task<T>> work,
+        Delegate callersWork,
+        IsolationLevel? isolation,
+        CancellationToken cancellationToken
+    )
+    {
+        ArgumentNullException.ThrowIfNull(claim);
+        var attempts = new TransactionAttempts<(string Keyspace, string Key)>(
+            _usesClaims ? claim : null,
+            _node.Timeout,
+            static key => key.Keyspace,
+            () => DelegatePace.Of(callersWork),
+            TimeProvider.System
+        );
+        return await attempts.RunAsync<T, GrainDbException>(
+            () =>
+                _node.QueuedKeys.CountAsync(attempts.Claim, () =>
+                    LocalTransaction.AttemptAsync(_node, work, isolation, attempts, cancellationToken)
+                ),
+            static failed => MayRunAgain(failed.Failure),
+            static failed =>
+                failed.Failure.Code == ErrorCode.TransactionConflict
+                    ? failed.Failure.Keys.Select(key => (key.Keyspace, Encoding.UTF8.GetString(key.Key.Span)))
+                    : null,
+            (_, pause) => Task.Delay(pause, cancellationToken)
+        );
+    }
 
     private static bool MayRunAgain(Failure failure) =>
         failure.Outcome == Outcome.NotApplied && (failure.Retryable || failure.Code == ErrorCode.TransactionExpired);

@@ -122,7 +122,9 @@ public sealed partial class LocalKeyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(change);
-        var update = new KeyUpdate(TimeProvider.System, _node.Timeout);
+        await using var rounds = LocalClaims.BeginRounds(_node, cancellationToken);
+        if (_node.QueuedKeys.Contains(Name, key))
+            await rounds.QueueAsync([(Name, KeyText.Encode(key))], lastDuration: TimeSpan.Zero);
         while (true)
         {
             var read = await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken);
@@ -142,7 +144,7 @@ public sealed partial class LocalKeyspace<T>
                 cancellationToken
             );
             var isMismatch = result.Failure is { Code: ErrorCode.VersionMismatch, Outcome: Outcome.NotApplied };
-            if (!update.Repeats(isMismatch, out var pause))
+            if (!isMismatch || !await rounds.TryWaitAsync((Name, write.Key)))
             {
                 var version = NodeAccess.Require(result).Version;
                 var expiresAt =
@@ -154,8 +156,6 @@ public sealed partial class LocalKeyspace<T>
                     digest ??= await ReadLeaseDigestAsync(key, version, cancellationToken);
                 return new(key, value, version, expiresAt, digest);
             }
-
-            await Task.Delay(pause, cancellationToken);
         }
     }
 

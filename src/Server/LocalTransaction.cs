@@ -50,6 +50,7 @@ public sealed class LocalTransaction
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         var query = KeyText.FirstPage(prefix);
+        _attempts.NoteScan(keyspace.Name);
         do
         {
             var page = await _calls.ScanAsync(keyspace.Name, () => ReadPageAsync(keyspace.Name, query));
@@ -128,48 +129,49 @@ public sealed class LocalTransaction
         CancellationToken cancellationToken
     )
     {
-        var options = new TransactionOptions(
+        var begun = await LocalClaims.BeginAsync(
+            node,
             isolation,
-            ReadOnly: false,
-            Timestamp.Zero,
-            TransactionLimits.DefaultDuration
-        )
-        {
-            Claim = attempts
-                .SentClaim?.Select(key => new ConflictKey(key.Keyspace, Encoding.UTF8.GetBytes(key.Key)))
-                .ToArray(),
-        };
-        var begun = NodeAccess.Require(
-            await node.RunAsync(
-                async () => await node.Transactions.BeginAsync(options, node.Timeout, cancellationToken),
-                cancellationToken
-            )
+            attempts.Claim,
+            static key => new(key.Keyspace, Encoding.UTF8.GetBytes(key.Key)),
+            node.Timeout,
+            cancellationToken
         );
-        var id = begun.Id;
-        attempts.AreClaimsTaken = begun.TakesWrites;
-        T result;
+        var id = NodeAccess.Require(begun).Id;
+        attempts.NoteBegin(couldQueue: true);
+        var isCommitSent = false;
         try
         {
             var transaction = new LocalTransaction(node, id, attempts, cancellationToken) { Isolation = isolation };
-            result = await transaction._calls.RunAsync(() => work(transaction), cancellationToken);
-        }
-        catch
-        {
-            // If the rollback fails, the transaction expires without a commit.
-            await node.RunAsync(
-                async () => await node.Transactions.RollbackAsync(id, node.Timeout, CancellationToken.None),
-                CancellationToken.None
+            var result = await transaction._calls.RunAsync(() => work(transaction), cancellationToken);
+            isCommitSent = !cancellationToken.IsCancellationRequested;
+            NodeAccess.Require(
+                await node.RunAsync(
+                    async () =>
+                        await node.Transactions.CommitAsync(id, idempotency: null, node.Timeout, cancellationToken),
+                    cancellationToken
+                )
             );
+            return result;
+        }
+        catch when (!isCommitSent)
+        {
+            await RollBackAsync();
+            throw;
+        }
+        catch (OperationCanceledException)
+        {
+            // The commit may not have begun. If it has, the rollback waits for it, and the caller must not.
+            ClaimRules.Forget(RollBackAsync());
             throw;
         }
 
-        NodeAccess.Require(
-            await node.RunAsync(
-                async () => await node.Transactions.CommitAsync(id, idempotency: null, node.Timeout, cancellationToken),
-                cancellationToken
-            )
-        );
-        return result;
+        // If the rollback fails, the transaction expires without a commit.
+        Task RollBackAsync() =>
+            node.RunAsync(
+                async () => await node.Transactions.RollbackAsync(id, node.Timeout, CancellationToken.None),
+                CancellationToken.None
+            );
     }
 
     /// <summary>The read for new methods.</summary>

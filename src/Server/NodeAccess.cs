@@ -33,6 +33,8 @@ internal sealed class NodeAccess(
 
     public ITransactionStore Transactions => transactions;
 
+    public QueuedKeys QueuedKeys { get; } = new();
+
     public IKeyspaceCatalog Keyspaces => keyspaces;
 
     /// <summary>Resolved at each use, because saga services can depend on <see cref="LocalDatabase"/>.</summary>

@@ -1,48 +1,52 @@
-using System.Diagnostics;
-
 namespace GrainDb.Shared;
 
 /// <summary>
-/// Runs a delegate's transaction until it commits. After a conflict the next attempt claims the keys, so it waits for
-/// its turn in the database and need not sleep. The calls of an attempt may note keys on any thread.
+/// Runs a delegate's transaction until it commits. After a conflict the next attempt claims the busy keys, so it waits
+/// for its turn in the database and need not sleep. It claims them as the last attempt has used them: a key that it
+/// wrote for itself, a key that it only read together with other readers, and an unused key not at all. The calls of an
+/// attempt may note keys on any thread.
 /// </summary>
+/// <param name="named">The keys that the first attempt claims; null if no attempt may claim.</param>
+/// <param name="retryFor">After this time a failure is final.</param>
+/// <param name="keyspaceOf">Returns the keyspace of a key.</param>
+/// <param name="paceOf">Returns what the delegate's calls with named keys have in common.</param>
+/// <param name="time">Source of durations.</param>
+/// <param name="random">The simulator's numbers; null for any.</param>
 /// <typeparam name="TKey">A key with its keyspace.</typeparam>
-internal sealed class TransactionAttempts<TKey>
+internal sealed class TransactionAttempts<TKey>(
+    IEnumerable<TKey>? named,
+    TimeSpan retryFor,
+    Func<TKey, string> keyspaceOf,
+    Func<DelegatePace> paceOf,
+    TimeProvider time,
+    Random? random = null
+)
 {
-    /// <summary>A node ignores further keys.</summary>
-    private const int MaxKeys = 16;
+    /// <summary>As many keys as a transaction can write. Further ones that it reads count as unused.</summary>
+    private const int MaxNotedKeys = 10_000;
 
-    /// <summary>After so many conflicts the claims do not help, perhaps because the rivals make none.</summary>
-    private const int RetriesAtOnce = 3;
+    /// <summary>An attempt gives way to a queue during its first second, so there must be ample time for another.</summary>
+    private static readonly TimeSpan TimeToGiveWay = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
-    private readonly List<TKey> _read = [];
-    private readonly List<TKey> _written = [];
-    private readonly TKey[] _named;
-    private readonly TimeSpan _retryFor;
-    private readonly long _began = Stopwatch.GetTimestamp();
+    private readonly HashSet<TKey> _read = [];
+    private readonly HashSet<TKey> _written = [];
+    private readonly HashSet<string> _scanned = new(StringComparer.Ordinal);
+    private readonly TKey[]? _named = named?.Distinct().Take(ClaimRules.MaxKeys).ToArray();
+    private readonly long _began = time.GetTimestamp();
+    private (TKey Key, bool IsShared)[]? _claimed;
+    private TimeSpan? _lastDuration;
 
-    /// <param name="named">The keys that every attempt claims.</param>
-    /// <param name="retryFor">After this time a failure is final.</param>
-    public TransactionAttempts(IEnumerable<TKey> named, TimeSpan retryFor)
-    {
-        Claim = _named = [.. named.Distinct().Take(MaxKeys)];
-        _retryFor = retryFor;
-    }
+    /// <summary>Null while the present attempt has not begun.</summary>
+    private (long At, bool CouldQueue)? _begun;
 
-    /// <summary>
-    /// What the begin sends; null for nothing. With an empty claim an attempt gives way to a queue during its first
-    /// second, so there must be ample time for another one.
-    /// </summary>
-    public TKey[]? SentClaim => Claim.Length > 0 || _retryFor > Elapsed + TimeSpan.FromSeconds(3) ? Claim : null;
-
-    private TimeSpan Elapsed => Stopwatch.GetElapsedTime(_began);
-
-    /// <summary>The keys that the present attempt claims.</summary>
-    public TKey[] Claim { get; private set; }
-
-    /// <summary>Whether the database takes claims. Each attempt sets it.</summary>
-    public bool AreClaimsTaken { get; set; }
+    /// <summary>What the next begin sends; null if it must neither queue nor give way.</summary>
+    public ClaimRequest<TKey>? Claim =>
+        _named is not null
+        && LastDuration < ClaimRules.LongestHold
+        && (Claimed.Length > 0 || retryFor - Elapsed > TimeToGiveWay)
+            ? new(Claimed, LastDuration)
+            : null;
 
     /// <summary>The first keys that the present attempt has written, or else read.</summary>
     public TKey[] Keys
@@ -50,18 +54,37 @@ internal sealed class TransactionAttempts<TKey>
         get
         {
             lock (_gate)
-                return [.. _written.Count > 0 ? _written : _read];
+                return [.. (_written.Count > 0 ? _written : _read).Take(ClaimRules.MaxKeys)];
         }
     }
+
+    private (TKey Key, bool IsShared)[] Claimed => _claimed ??= Array.ConvertAll(_named ?? [], key => (key, false));
+
+    private DelegatePace? Pace => _named is [_, ..] ? field ??= paceOf() : null;
+
+    private TimeSpan LastDuration => _lastDuration ??= Pace?.LastDuration ?? TimeSpan.Zero;
+
+    private TimeSpan Elapsed => time.GetElapsedTime(_began);
+
+    /// <summary>Call it when the begin of an attempt is answered.</summary>
+    /// <param name="couldQueue">False if the database takes no claims, or the claim could not be sent.</param>
+    public void NoteBegin(bool couldQueue) => _begun = (time.GetTimestamp(), couldQueue);
 
     public void Note(TKey key, bool isWritten)
     {
         lock (_gate)
         {
             var keys = isWritten ? _written : _read;
-            if (keys.Count < MaxKeys && !keys.Contains(key))
+            if (keys.Count < MaxNotedKeys)
                 keys.Add(key);
         }
+    }
+
+    /// <summary>Any key of a scanned keyspace may have been read.</summary>
+    public void NoteScan(string keyspace)
+    {
+        lock (_gate)
+            _scanned.Add(keyspace);
     }
 
     /// <param name="attempt">Begins, runs the delegate, and commits.</param>
@@ -76,44 +99,74 @@ internal sealed class TransactionAttempts<TKey>
     )
         where TFailure : Exception
     {
-        var (conflicts, pauses) = (0, 0);
+        var (turns, pauses) = (0, 0);
         while (true)
         {
             try
             {
-                return await attempt();
+                var result = await attempt();
+                NoteDuration();
+                return result;
             }
-            catch (TFailure failure) when (mayRunAgain(failure) && Elapsed < _retryFor)
+            catch (TFailure failure) when (mayRunAgain(failure) && Elapsed < retryFor)
             {
-                var keys = AreClaimsTaken ? conflictKeysOf(failure) : null;
-                if (keys is not null)
-                    Claim = NextClaim(keys);
-                var queues = keys is not null && Claim.Length > 0 && conflicts++ < RetriesAtOnce;
-                await pause(failure, queues ? TimeSpan.Zero : Backoff.After(pauses++));
+                var queues = false;
+                if (_begun is var (_, couldQueue) && conflictKeysOf(failure) is { } keys)
+                {
+                    NoteDuration();
+                    _claimed = NextClaim([.. keys]);
+                    queues = couldQueue && Claim is { Keys: [_, ..] } && turns++ < ClaimRules.TurnsWithoutPause;
+                }
+
+                await pause(failure, queues ? TimeSpan.Zero : Backoff.After(pauses++, random: random));
             }
 
+            _begun = null;
             lock (_gate)
             {
                 _read.Clear();
                 _written.Clear();
+                _scanned.Clear();
             }
         }
     }
 
+    private void NoteDuration()
+    {
+        if (_begun is not var (at, _))
+            return;
+        _lastDuration = time.GetElapsedTime(at);
+        Pace?.LastDuration = LastDuration;
+    }
+
     /// <summary>
-    /// Leaves out keys that the delegate no longer uses, because a claimed key counts as read. It also leaves out those
-    /// that are probably not busy, such as a new order: their keyspace could take the claim to another queue.
+    /// A claimed key counts as read, so one that the delegate did not use would only cause conflicts. A conflict names
+    /// only some of the busy keys, so it also claims what it has updated in their keyspaces. Other keyspaces have other
+    /// queues, and a guess is not worth the round trip to them.
     /// </summary>
-    private TKey[] NextClaim(IEnumerable<TKey> conflicting)
+    private (TKey Key, bool IsShared)[] NextClaim(TKey[] conflicting)
     {
         lock (_gate)
         {
-            var unused = Claim.Except(_read).Except(_written);
+            var earlier = (_named ?? []).Union(Claimed.Select(claimed => claimed.Key)).ToList();
+            var busy = conflicting.Union(earlier).Where(key => !earlier.Contains(key) || IsUsed(key)).ToList();
+            var keyspaces = busy.Concat(conflicting).Select(keyspaceOf).ToHashSet(StringComparer.Ordinal);
             var guessed =
-                _named.Length > 0 ? []
-                : _written.Count > 0 ? _written.Intersect(_read)
+                _named is [_, ..] ? []
+                : _written.Count > 0 ? _written.Where(_read.Contains)
                 : _read;
-            return [.. _named.Union(conflicting.Union(Claim).Except(unused)).Union(guessed).Take(MaxKeys)];
+            return
+            [
+                .. busy.Union(guessed.Where(key => keyspaces.Contains(keyspaceOf(key))))
+                    .Take(ClaimRules.MaxKeys)
+                    .Select(key => (key, IsShared: !IsWritten(key))),
+            ];
         }
     }
+
+    private bool IsUsed(TKey key) =>
+        _read.Contains(key) || _written.Contains(key) || _scanned.Contains(keyspaceOf(key));
+
+    /// <summary>An attempt that was lost before its first write tells nothing new about that.</summary>
+    private bool IsWritten(TKey key) => _written.Count > 0 ? _written.Contains(key) : Claimed.Contains((key, false));
 }

@@ -93,7 +93,7 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
             throw BadInput.Of(ErrorCode.Forbidden, "A write needs an API key with the role writer.");
         RequireKeyspace(keyspace);
         if (!Covers(keyspace, prefix))
-            throw OutOfScope();
+            throw OutOfScope(isInterval: !write);
     }
 
     /// <summary>Requires that one scope contains the whole interval of a scan.</summary>
@@ -101,18 +101,19 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
     {
         RequireKeyspace(keyspace);
         if (key.Scopes?.Any(scope => scope.Keyspace == keyspace && Contains(scope.Prefix, scan)) == false)
-            throw OutOfScope();
+            throw OutOfScope(isInterval: true);
     }
 
     public void Require(TransactRequest request)
     {
-        foreach (var check in request.Checks)
-            Require(check.Keyspace, check.Key.Span, write: false);
-        foreach (var read in request.Reads)
-            // A key or a prefix: the route has no other intervals.
-            Require(read.Keyspace, read.Start.Span, write: false);
-        foreach (var write in request.Writes)
-            Require(write.Keyspace, write.Write.Key.Span, write: true);
+        for (var i = 0; i < request.Checks.Count; i++)
+            RequireStep("checks", i, request.Checks[i].Keyspace, request.Checks[i].Key.Span, write: false);
+
+        // A key or a prefix: the route has no other intervals.
+        for (var i = 0; i < request.Reads.Count; i++)
+            RequireStep("reads", i, request.Reads[i].Keyspace, request.Reads[i].Start.Span, write: false);
+        for (var i = 0; i < request.Writes.Count; i++)
+            RequireStep("writes", i, request.Writes[i].Keyspace, request.Writes[i].Write.Key.Span, write: true);
     }
 
     /// <summary>
@@ -154,12 +155,31 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
             throw BadInput.Of(ErrorCode.Forbidden, "Only the API key that began a transaction can use it.");
     }
 
-    public static GrainDbException OutOfScope() =>
+    /// <param name="isInterval">Whether the request may be for several keys.</param>
+    public static GrainDbException OutOfScope(bool isInterval = false) =>
         BadInput.Of(
             ErrorCode.Forbidden,
-            "The request reaches outside the keyspaces and prefixes of its API key. "
-                + "A scan or a feed must stay within one prefix."
+            "The request reaches outside the keyspaces and prefixes of its API key."
+                + (isInterval ? " A scan or a feed must stay within one prefix." : "")
         );
+
+    /// <summary>The refusal begins with the step's place in the body, by which clients find its key.</summary>
+    private void RequireStep(string list, int index, string keyspace, ReadOnlySpan<byte> prefix, bool write)
+    {
+        try
+        {
+            Require(keyspace, prefix, write);
+        }
+        catch (GrainDbException refused)
+        {
+            throw new GrainDbException(
+                refused.Failure with
+                {
+                    Detail = $"$.{list}[{index}]: {refused.Failure.Detail}",
+                }
+            );
+        }
+    }
 
     private static bool HasScopeIn(IReadOnlyList<KeyScope> scopes, string keyspace) =>
         scopes.Any(scope => scope.Keyspace == keyspace);

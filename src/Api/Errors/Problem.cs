@@ -35,7 +35,10 @@ public sealed record Problem
 
     public required string TraceId { get; init; }
 
-    [Description("true: no attempt with this Idempotency-Key takes effect, also no earlier one. Otherwise absent.")]
+    [Description(
+        "true: no attempt with this Idempotency-Key takes effect, also no earlier one. "
+            + "In an interactive transaction: the refusal has aborted it. Otherwise absent."
+    )]
     public bool? Final { get; init; }
 
     [Description("With outcome_unknown: true if a repetition cannot find the outcome out. Otherwise absent.")]

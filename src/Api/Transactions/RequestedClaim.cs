@@ -8,29 +8,42 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Transactions;
 
-/// <summary>The keys in the <c>claim</c> of a begin that the caller may write.</summary>
+/// <summary>
+/// What a begin says about claims. Only keys that the caller may write count, also among shared ones, because a claim
+/// delays the writers of its keys.
+/// </summary>
 internal sealed class RequestedClaim
 {
     private const int MaxValueBytes = 2048;
 
-    private readonly List<(int Index, ConflictKey Name)> _keys = [];
+    private readonly List<(int Index, ConflictKey Name, bool IsShared)> _keys = [];
+    private readonly TransactionBody _body;
 
     public RequestedClaim(TransactionBody body, Caller? caller)
     {
+        _body = body;
+        if (body is { UseClaims: false, Claim: not null })
+            throw BadInput.Request("A transaction with \"useClaims\":false cannot have a claim.");
         for (var i = 0; i < body.Claim?.Count && i < TransactionLimits.MaxClaimedKeys; i++)
         {
             var key = body.Claim[i];
             if (JsonOperands.AddressProblem(key?.Keyspace, key?.Key, key?.Key64) is { } problem)
                 throw BadInput.Request($"The JSON body is wrong at $.claim[{i}]: it {problem}.");
             if (!body.ReadOnly && IfWritable(key!, caller) is { } name)
-                _keys.Add((i, name));
+                _keys.Add((i, name, key!.Shared));
         }
-
-        Keys = body.Claim is [] || _keys.Count > 0 ? [.. _keys.Select(key => key.Name)] : null;
     }
 
-    /// <inheritdoc cref="TransactionOptions.Claim"/>
-    public ConflictKey[]? Keys { get; }
+    public TransactionOptions AddTo(TransactionOptions options) =>
+        options with
+        {
+            Claim = _body.Claim is [] || _keys.Count > 0 ? Select(isShared: false) : null,
+            SharedClaim = Select(isShared: true),
+            LastDuration = _body.LastDuration is { } text
+                ? Duration.Read("lastDuration", text, TimeSpan.Zero, TimeSpan.FromHours(1))
+                : TimeSpan.Zero,
+            RefusesClaims = _body.UseClaims == false,
+        };
 
     /// <summary>Returns the begin's answer with the keys' values. Others wait while the client would ask.</summary>
     public async ValueTask<OpenTransaction> AnswerAsync(
@@ -75,6 +88,9 @@ internal sealed class RequestedClaim
             Claimed = values,
         };
     }
+
+    private ConflictKey[] Select(bool isShared) =>
+        _keys.Count == 0 ? [] : [.. _keys.Where(key => key.IsShared == isShared).Select(key => key.Name)];
 
     /// <summary>A client claims what its last attempt has tried, so a wrong key must not fail the next one.</summary>
     private static ConflictKey? IfWritable(TransactionClaim claimed, Caller? caller)

@@ -32,10 +32,29 @@ public sealed record TransactionBody
             + "Empty: it gets a conflict if it writes a key for which others queue, and will claim that next time."
     )]
     public List<TransactionClaim?>? Claim { get; init; }
+
+    [Description(
+        "With claim: how long the last attempt took from its begin to its conflict, such as 12ms. Quick transactions "
+            + "then get more turns than slow ones, and one of 1s or more does not queue. Needs takesClaimOptions."
+    )]
+    public string? LastDuration { get; init; }
+
+    [Description(
+        "false: it never queues, not even after it has lost several times. It then takes no claim. "
+            + "Needs takesClaimOptions."
+    )]
+    public bool? UseClaims { get; init; }
 }
 
 /// <summary>A key to queue for. One that the caller cannot write is ignored.</summary>
-public sealed record TransactionClaim : KeyOperand;
+public sealed record TransactionClaim : KeyOperand
+{
+    [Description(
+        "Whether the transaction only reads the key, so that it need not wait for other readers. "
+            + "Needs takesClaimOptions."
+    )]
+    public bool Shared { get; init; }
+}
 
 /// <summary>The body of <c>POST /v1/txn/{id}/commit</c>.</summary>
 public sealed record CommitBody

@@ -20,6 +20,10 @@ public sealed record OpenTransaction(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? TakesWrites { get; init; }
 
+    [Description("Of a begin: true if all nodes also take shared, lastDuration and useClaims.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? TakesClaimOptions { get; init; }
+
     [Description("Of a begin: the claimed keys that have a small value without an expiry. They count as read.")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<ClaimedValue>? Claimed { get; init; }
@@ -28,6 +32,7 @@ public sealed record OpenTransaction(
         new(begun.Id.ToString(), begun.ReadTimestamp.ToString(), Requests.Rfc3339.Format(begun.ExpiresAt))
         {
             TakesWrites = begun.TakesWrites ? true : null,
+            TakesClaimOptions = begun.TakesClaimOptions ? true : null,
         };
 }
 

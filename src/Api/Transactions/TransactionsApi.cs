@@ -31,13 +31,12 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
             TransactionJson.Default.TransactionBody,
             options.MaxRequestBytes
         ) ?? new TransactionBody();
-        var claim = new RequestedClaim(body, Caller.Of(context));
+        var (claim, owner) = (new RequestedClaim(body, Caller.Of(context)), Caller.Of(context)?.Key.Id);
         var begun = await transactions.BeginAsync(
-            Bind(body) with
+            claim.AddTo(Bind(body)) with
             {
-                Owner = Caller.Of(context)?.Key.Id,
+                Owner = owner,
                 Seen = request.Session,
-                Claim = claim.Keys,
             },
             request.Timeout,
             context.RequestAborted
@@ -47,6 +46,10 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
         context.Response.StatusCode = StatusCodes.Status201Created;
         context.Response.Headers.Location = $"/v1/txn/{begun.Id}";
         var open = await claim.AnswerAsync(transactions, begun, request.Timeout / 4); // the claim had at most half
+
+        // A caller that has left never learns the id, so it cannot release its claim.
+        if (context.RequestAborted.IsCancellationRequested)
+            await transactions.RollbackAsync(begun.Id, owner, request.Timeout, CancellationToken.None);
         await AnswerAsync(context, open, TransactionJson.Default.OpenTransaction);
         return null;
     }

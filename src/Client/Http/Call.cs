@@ -53,6 +53,9 @@ internal sealed class Call
     /// <summary>Whether other transactions wait for it. Its bundle then waits for no other.</summary>
     public bool IsUrgent { get; set; }
 
+    /// <summary>Whether a cancellation only prevents further attempts, and lets the present one end.</summary>
+    public bool FinishesAttempt { get; set; }
+
     public ReadOnlyMemory<byte>? Body { get; init; }
 
     public string? MediaType { get; init; }

@@ -27,7 +27,7 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
     /// <summary>Whether the same request can succeed later.</summary>
     public bool IsTemporary { get; init; }
 
-    /// <summary>Whether the database has stored the refusal, so that it holds for all attempts.</summary>
+    /// <summary>Whether the refusal holds for all attempts: it is stored, or has aborted their transaction.</summary>
     public bool IsFinal { get; init; }
 
     /// <summary>Whether the outcome is unknown to the database too, so that no repetition can find it out.</summary>

@@ -32,7 +32,12 @@ internal static class RetryRules
 
     /// <summary>Whether a transaction certainly had no effect and can run again from its beginning.</summary>
     public static bool IsOverForTransaction(Failure failure) =>
-        failure is { Outcome: Outcome.NotApplied, Code: Failure.TransactionConflict or Failure.TransactionExpired };
+        failure
+            is { Outcome: Outcome.NotApplied }
+                and (
+                    { Code: Failure.TransactionConflict or Failure.TransactionExpired }
+                    or { IsFinal: true, IsTemporary: true }
+                );
 
     /// <summary>
     /// Returns what the caller of a request is told after its last attempt. Whoever refuses that one may know nothing

@@ -6,7 +6,7 @@ internal sealed class TransactionHints
     private readonly Lock _lock = new();
 
     /// <summary>What the last begin has answered for all nodes; null before the first.</summary>
-    public bool? TakesWrites
+    public (bool TakesWrites, bool TakesClaimOptions)? Nodes
     {
         get
         {

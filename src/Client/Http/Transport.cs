@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using GrainDb.Shared;
 
 namespace GrainDb.Client.Http;
 
@@ -37,6 +38,7 @@ internal sealed class Transport : IDisposable
         _bundlers = options.ShareRequests
             ? _endpoints.All.ToDictionary(endpoint => endpoint, endpoint => new Bundler(endpoint.Address, _http, time))
             : [];
+        WaitingBegins = new((handler as SocketsHttpHandler)?.MaxConnectionsPerServer ?? int.MaxValue, time);
         _time = time;
         _clock = new(time);
         Timeout = options.Timeout;
@@ -51,6 +53,8 @@ internal sealed class Transport : IDisposable
     public Leaders? Leaders => _leaders;
 
     public TransactionHints Transactions { get; } = new();
+
+    public WaitingBegins<QualifiedKey> WaitingBegins { get; }
 
     public int EndpointCount => _endpoints.Count;
 
@@ -119,7 +123,15 @@ internal sealed class Transport : IDisposable
 
             // An unanswered attempt may lie in a node that hangs, and nodes before 0.6.0 run it however late it is. So
             // ask for the full guarantee of the key.
-            var answer = await TryAsync(endpoint, call, limit, isUnknown ? null : Timeout, cancellationToken);
+            var answer = await TryAsync(
+                endpoint,
+                call,
+                limit,
+                isUnknown ? null : Timeout,
+                call.FinishesAttempt && !cancellationToken.IsCancellationRequested
+                    ? CancellationToken.None
+                    : cancellationToken
+            );
             if (sent is not null)
                 _clock.Learn(answer, sent.Value);
             range?.Learn(answer);

@@ -40,9 +40,7 @@ internal sealed class HttpUniqueStore(Transport transport, CancellationToken can
         return request;
     }
 
-    public KeyUpdate BeginRounds() => new(transport.Time, transport.Timeout);
-
-    public Task PauseAsync(TimeSpan pause) => transport.PauseAsync(pause, cancellationToken);
+    public KeyUpdate BeginRounds() => UpdateRounds.Begin(transport, cancellationToken);
 
     public async Task<IReadOnlyList<RawRow?>> ReadAsync(IReadOnlyList<RawKey> keys)
     {

@@ -69,7 +69,8 @@ internal sealed record OpenTransaction(
     string Id,
     string ReadTimestamp,
     bool TakesWrites = false,
-    List<ClaimedValue>? Claimed = null
+    List<ClaimedValue>? Claimed = null,
+    bool TakesClaimOptions = false
 );
 
 /// <summary>The value of a claimed key, by its place in the claim.</summary>

@@ -6,6 +6,7 @@ using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
@@ -62,6 +63,8 @@ internal sealed record NodeEnvironment
 
     /// <summary>Gets how long a commit or a one-request transaction took, and why it did not commit.</summary>
     public required Action<TimeSpan, Failure?> OnTransactionAnswered { get; init; }
+
+    public required Action<ClaimReport> OnClaimEnded { get; init; }
 
     public required RequestProfiler Profiler { get; init; }
 

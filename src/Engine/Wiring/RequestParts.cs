@@ -125,6 +125,7 @@ internal sealed class RequestParts : IDisposable
             AnchorRank = Regions.AnchorRank,
             QueueOf = Regions.QueueOf,
             AskQueue = async (range, claim) => await router.Leader(range).ClaimAsync(claim),
+            OnClaimEnded = host.OnClaimEnded,
             UnreachableRegionOf = Regions.UnreachableRegionOf,
             WithOrigin = Regions.WithOrigin,
             WithOwner = (id, owner) =>

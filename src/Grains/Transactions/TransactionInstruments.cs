@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Grains.Transactions;
@@ -40,6 +41,34 @@ internal static class TransactionInstruments
         "{transaction}",
         "Transactions that were answered with a conflict, by what they met."
     );
+
+    public static readonly Counter<long> Claims = ProcessMeter.Meter.CreateCounter<long>(
+        "graindb.txn.claims",
+        "{claim}",
+        "Claims that transactions of this node have made, by keyspace and by how they ended."
+    );
+
+    public static readonly Histogram<double> ClaimWait = ProcessMeter.Meter.CreateHistogram<double>(
+        "graindb.txn.claim_wait",
+        "s",
+        "Time for which a claim waited for others. One that found its keys free is not counted.",
+        advice: new() { HistogramBucketBoundaries = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2] }
+    );
+
+    public static void ClaimEnded(ClaimReport claim)
+    {
+        var keyspace = new KeyValuePair<string, object?>("keyspace", claim.Keyspace);
+        var end = claim.End switch
+        {
+            ClaimEnd.Released => "released",
+            ClaimEnd.Abandoned => "abandoned",
+            ClaimEnd.Lapsed => "lapsed",
+            _ => "denied",
+        };
+        Claims.Add(1, keyspace, new("end", end));
+        if (claim.Waited is { } waited)
+            ClaimWait.Record(waited.TotalSeconds, keyspace);
+    }
 
     /// <param name="elapsed">How long it took.</param>
     /// <param name="failure">Why it did not commit; null when it did.</param>

@@ -45,7 +45,9 @@ public sealed record Failure(
     [Id(8)]
     public ConflictReason Conflict { get; init; }
 
-    /// <summary>Whether the refusal is stored under the idempotency key, so that no attempt applies.</summary>
+    /// <summary>
+    /// Whether no attempt applies: the refusal is stored under the idempotency key, or it has aborted the transaction.
+    /// </summary>
     [Id(9)]
     public bool IsFinal { get; init; }
 

@@ -67,11 +67,23 @@ public sealed record TransactionOptions(
     public Timestamp Seen { get; init; }
 
     /// <summary>
-    /// The keys for which it queues before it takes its snapshot. Empty if its caller will name some after a conflict,
-    /// and null if it never does.
+    /// The keys that it will write, and for which it queues before it takes its snapshot. Empty if its caller will name
+    /// some after a conflict. Null if its caller knows nothing of claims, so that the node may claim for it.
     /// </summary>
     [Id(6)]
     internal ConflictKey[]? Claim { get; init; }
+
+    /// <summary>Further keys to queue for, which it only reads. It does not wait for other readers of them.</summary>
+    [Id(7)]
+    internal ConflictKey[]? SharedClaim { get; init; }
+
+    /// <inheritdoc cref="RangeClaim.LastDuration"/>
+    [Id(8)]
+    internal TimeSpan LastDuration { get; init; }
+
+    /// <summary>Whether the node must not claim for it. It has no claim of its own then.</summary>
+    [Id(9)]
+    internal bool RefusesClaims { get; init; }
 }
 
 /// <summary>The result of beginning a transaction, or of keeping it alive.</summary>
@@ -97,6 +109,10 @@ public sealed record TransactionBegun : IFailable<TransactionBegun>
     /// <summary>Of a begin: whether all nodes know claims, and commits that bring writes.</summary>
     [Id(4)]
     internal bool TakesWrites { get; init; }
+
+    /// <summary>Of a begin: whether all nodes also know the options of claims that came with 0.6.0.</summary>
+    [Id(5)]
+    internal bool TakesClaimOptions { get; init; }
 
     /// <summary>A failed request.</summary>
     public static TransactionBegun Failed(Failure failure) => new() { Failure = failure };

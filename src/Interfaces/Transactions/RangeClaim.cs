@@ -12,7 +12,20 @@ public sealed record RangeClaim(
     [property: Id(0)] TransactionId Id,
     [property: Id(1)] ClaimedKey[] Keys,
     [property: Id(2)] Timestamp Clock
-);
+)
+{
+    /// <summary>How long the last attempt of its transaction took; zero if that is unknown.</summary>
+    [Id(3)]
+    internal TimeSpan LastDuration { get; init; }
+
+    /// <summary>Whether its transaction holds keys in another queue, whose users wait for it meanwhile.</summary>
+    [Id(4)]
+    internal bool HoldsOthers { get; init; }
+
+    /// <summary>Of a release: whether the holder gave up before its commit, as a cancelled caller does.</summary>
+    [Id(5)]
+    internal bool IsAbandoned { get; init; }
+}
 
 /// <summary>One key of a claim.</summary>
 /// <param name="Hash">Of the keyspace's name and the user's key.</param>
@@ -35,6 +48,10 @@ public sealed record ClaimResult : IFailable<ClaimResult>
     /// <summary>Whether other claims were in the way.</summary>
     [Id(2)]
     public bool HasWaited { get; init; }
+
+    /// <summary>Whether it goes on without its claim, because the wait was too long or the queue is full.</summary>
+    [Id(3)]
+    internal bool IsDenied { get; init; }
 
     /// <summary>A failed request.</summary>
     public static ClaimResult Failed(Failure failure) => new() { Failure = failure };

@@ -30,9 +30,9 @@ internal sealed class RowUniqueStore(RowTable table, CancellationToken cancellat
                 )
             );
 
-    public KeyUpdate BeginRounds() => new(TimeProvider.System, RoundsLimit);
-
-    public Task PauseAsync(TimeSpan pause) => Task.Delay(pause, cancellationToken);
+    /// <summary>Only its grain writes a state's row, so no transactions queue for it.</summary>
+    public KeyUpdate BeginRounds() =>
+        new(TimeProvider.System, RoundsLimit, pause => Task.Delay(pause, cancellationToken), claim: null);
 
     public async Task<IReadOnlyList<RawRow?>> ReadAsync(IReadOnlyList<RawKey> keys)
     {

@@ -55,9 +55,7 @@ internal sealed class NodeUniqueStore(NodeAccess node, CancellationToken cancell
             }
         );
 
-    public KeyUpdate BeginRounds() => new(TimeProvider.System, node.Timeout);
-
-    public Task PauseAsync(TimeSpan pause) => Task.Delay(pause, cancellationToken);
+    public KeyUpdate BeginRounds() => LocalClaims.BeginRounds(node, cancellationToken);
 
     public async Task<IReadOnlyList<RawRow?>> ReadAsync(IReadOnlyList<RawKey> keys)
     {

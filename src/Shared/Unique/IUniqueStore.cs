@@ -9,8 +9,6 @@ internal interface IUniqueStore
     /// <summary>Starts the time limit for the rounds of one write.</summary>
     KeyUpdate BeginRounds();
 
-    Task PauseAsync(TimeSpan pause);
-
     /// <summary>Reads 1 to 1 000 keys at their leaders. Returns a row for each, or null, in their order.</summary>
     Task<IReadOnlyList<RawRow?>> ReadAsync(IReadOnlyList<RawKey> keys);
 

@@ -29,7 +29,7 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
         Func<UniquePlan, RawKey[], Task<List<(RawKey, RawKey)>>> decide
     )
     {
-        var rounds = store.BeginRounds();
+        await using var rounds = store.BeginRounds();
         while (true)
         {
             var plan = new UniquePlan(store);
@@ -43,7 +43,7 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
                 return [.. await CommitAsync(keys[..half], decide), .. await CommitAsync(keys[half..], decide)];
             }
 
-            await UniqueWrite.PauseAsync(store, rounds, keys[0]);
+            await UniqueWrite.WaitAsync(store, rounds, keys[0], keys);
         }
     }
 

@@ -31,7 +31,7 @@ internal static class UniqueWrite
         Func<UniquePlan, Task<bool>> commit
     )
     {
-        var rounds = store.BeginRounds();
+        await using var rounds = store.BeginRounds();
         var plan = new UniquePlan(store);
         foreach (var put in puts.Where(put => put.Found is not null))
             plan[put.Key] = put.Found;
@@ -43,7 +43,9 @@ internal static class UniqueWrite
             await ReserveAsync(store, plan, FindGained(store, plan, puts), written);
             if (await commit(plan))
                 return true;
-            await PauseAsync(store, rounds, puts[0].Key);
+
+            // A change of a key with a condition ends the call, and the caller may hold that key's claim.
+            await WaitAsync(store, rounds, puts[0].Key, puts.Where(put => put.Expected is null).Select(put => put.Key));
             plan = new(store);
         }
     }
@@ -68,14 +70,15 @@ internal static class UniqueWrite
     }
 
     /// <summary>Waits after a round whose check has failed, or throws if the time is over.</summary>
-    public static Task PauseAsync(IUniqueStore store, KeyUpdate rounds, RawKey key) =>
-        rounds.Repeats(isMismatch: true, out var pause)
-            ? store.PauseAsync(pause)
-            : throw store.Refusal(
+    public static async Task WaitAsync(IUniqueStore store, KeyUpdate rounds, RawKey key, IEnumerable<RawKey> busy)
+    {
+        if (!await rounds.TryWaitAsync([.. busy.Select(each => (each.Keyspace, each.Bytes))]))
+            throw store.Refusal(
                 "version_mismatch",
                 "Until the time limit, others kept changing a key under a unique rule, or a reservation of it.",
                 key
             );
+    }
 
     /// <summary>Returns the values that need their reservations, and checks the keys on which that rests.</summary>
     private static List<UniqueValue> FindGained(IUniqueStore store, UniquePlan plan, IReadOnlyList<UniquePut> puts)

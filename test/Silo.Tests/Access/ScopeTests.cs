@@ -213,6 +213,24 @@ public sealed class ScopeTests(ClosedServer server)
     }
 
     [Fact]
+    public async Task The_refusal_of_a_commit_says_which_of_its_writes_is_outside_the_scopes()
+    {
+        var secret = await server.CreateAsync("writer", Scopes);
+        var id = (await server.SendAsync(secret, "POST /v1/txn", "{}")).Json["id"];
+
+        var commit = await server.SendAsync(
+            secret,
+            $"POST /v1/txn/{id}/commit",
+            "{'writes':[{'delete':{'keyspace':'sorted','key':'a/1'}},{'delete':{'keyspace':'sorted','key':'b/1'}}]}"
+        );
+
+        Assert.Equal(
+            (403, "$.writes[1]: The request reaches outside the keyspaces and prefixes of its API key."),
+            (commit.Status, $"{commit.Json["detail"]}")
+        );
+    }
+
+    [Fact]
     public async Task A_conflict_names_no_key_outside_the_scopes()
     {
         Assert.Equal(["a/changed", "b/changed"], await ConflictAsync(server.Admin));

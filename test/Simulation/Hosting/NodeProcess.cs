@@ -75,6 +75,7 @@ internal sealed class NodeProcess
                 EventualCarrier = Calls,
                 Secrets = () => (ulong)random.NextInt64(),
                 OnTransactionAnswered = static (_, _) => { },
+                OnClaimEnded = static _ => { },
                 Profiler = RequestProfiler.None,
                 Logs = new NodeLog(machine, Process),
                 Taps = new()

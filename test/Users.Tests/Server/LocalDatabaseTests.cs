@@ -1,8 +1,10 @@
+using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text.Json;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Transactions;
 using Orleans.Serialization;
 
 namespace GrainDb.Server.Tests;
@@ -47,6 +49,59 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
         {
             Interlocked.Increment(ref runs);
             await txn.PutAsync(_numbers, key, ((await txn.GetAsync(_numbers, key))?.Value ?? 0) + 1);
+        }
+    }
+
+    [Fact]
+    public async Task An_update_queues_behind_a_delegate_that_has_claimed_its_key()
+    {
+        await silo.Db.CreateKeyspaceAsync("queued", Token);
+        var (numbers, claims) = (silo.Db.Keyspace<int>("queued"), 0L);
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Name == "graindb.txn.claims")
+                listener.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<long>(
+            (_, count, tags, _) => Interlocked.Add(ref claims, tags[0].Value is "queued" ? count : 0)
+        );
+        listener.Start();
+        Task? update = null;
+
+        await silo.Db.TransactAsync(
+            [("queued", "k")],
+            txn =>
+            {
+                update ??= numbers.UpdateAsync("k", found => (found?.Value ?? 0) + 1, null, Token);
+                return txn.PutAsync(numbers, "other", 1);
+            },
+            null,
+            Token
+        );
+        await update!;
+
+        Assert.Equal((2, 1), (Interlocked.Read(ref claims), (await numbers.GetAsync("k", Token))!.Value));
+    }
+
+    [Fact]
+    public async Task A_transaction_that_is_cancelled_as_its_delegate_returns_is_rolled_back()
+    {
+        using var cancelling = new CancellationTokenSource();
+        var id = default(TransactionId);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            silo.Db.TransactAsync([("default", "cancelled")], CancelAsync, null, cancelling.Token)
+        );
+
+        var view = await silo.Get<ITransactionStore>().FindAsync(id, Hanging.Limit, Token);
+        Assert.Equal(TransactionStatus.Aborted, view!.Status);
+
+        async Task CancelAsync(LocalTransaction txn)
+        {
+            await txn.PutAsync(_numbers, "cancelled", 1);
+            id = txn.Id;
+            await cancelling.CancelAsync();
         }
     }
 

@@ -49,5 +49,9 @@ internal static class TransactionFaults
         // A get of the present reads below an intent that was there before it.
         ReadBelowEarlierIntent = new(),
         // A claim stays until its holder releases it.
-        NeverLapse = new();
+        NeverLapse = new(),
+        // Slow and quick claims get equal turns.
+        EqualTurns = new(),
+        // The oldest waiter is always next, also after a holder that has given up.
+        OldestFirst = new();
 }

@@ -70,6 +70,22 @@ internal sealed record CommitOutcome
             },
         };
 
+    /// <summary>
+    /// Marks a refusal that has aborted an interactive transaction, if its code would invite the same request again.
+    /// Each repetition would get this refusal, so the client must begin anew. A conflict says that by its code.
+    /// </summary>
+    public CommitOutcome AsFinal() =>
+        this
+            is {
+                Status: TransactionStatus.Aborted,
+                Failure: { Retryable: true, Code: not ErrorCode.TransactionConflict }
+            }
+            ? this with
+            {
+                Failure = Failure with { IsFinal = true },
+            }
+            : this;
+
     /// <summary>Returns the client's answer.</summary>
     public CommitResult ToResult() =>
         new()

@@ -112,12 +112,14 @@ public sealed record CoordinatorContext
 
     internal Contention Contention { get; init; } = new();
 
-    /// <summary>The range whose leader queues the claims with this smallest key; null for none.</summary>
+    /// <summary>The range whose leader queues the claims of a key; null for none.</summary>
     internal Func<ConflictKey, RangeId?> QueueOf { get; init; } = static _ => null;
 
     /// <summary>Sends a claim or a release once. The task may fail, or take long.</summary>
     internal Func<RangeId, RangeClaim, Task<ClaimResult>> AskQueue { get; init; } =
         static (_, _) => Task.FromResult(new ClaimResult());
+
+    internal Action<ClaimReport> OnClaimEnded { get; init; } = static _ => { };
 
     internal TimeBudget Budget(TimeSpan timeout) => new(Time, timeout);
 

@@ -35,6 +35,8 @@ internal static class CoordinatorFaults
         BeginByFrozenClock = new(),
         // The commit of a claim's holder ignores the changes since its snapshot.
         TrustClaim = new(),
+        // A claim waits for all its keys in the queue of the smallest.
+        OneQueue = new(),
         // A commit goes on after one of the writes that it brought was refused.
         CommitAfterRefusal = new(),
         // A repeated commit gets the refusal of its writes instead of the first outcome.

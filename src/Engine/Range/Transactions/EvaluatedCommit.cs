@@ -55,7 +55,7 @@ internal static class EvaluatedCommit
 
             // An anchor locks nothing, so its keys are shared.
             using var claim = Array.Exists(writes, write => contention.IsBusy(write.Hash, context.Time))
-                ? await Claim.TakeAsync(
+                ? await Claim.TakeInFirstQueueAsync(
                     context,
                     writes.Select(write => (write.Name, write.Range == parts[anchor].Range)),
                     budget,

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
@@ -7,7 +8,8 @@ namespace GrainDb.Engine.Transactions;
 
 /// <summary>
 /// Grants claims: advisory locks on hashes of keys. A claim gets all its keys at once, so there is no deadlock. No
-/// range validates by claims, so one that is lost or granted twice costs only a conflict. Volatile and thread-safe.
+/// range validates by claims, so one that is lost or granted twice costs only a conflict. The oldest waiter whose keys
+/// admit it (<see cref="ClaimLine"/>) is usually next. Volatile and thread-safe.
 /// </summary>
 /// <param name="time">Source of durations.</param>
 /// <param name="hasEnded">Whether releases go to another leader now. All waiters then continue.</param>
@@ -29,16 +31,20 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
     public static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(2);
 
     /// <summary>Who waits for an older holder blocks nobody, or that holder would delay keys of others.</summary>
-    private static readonly TimeSpan SlowHold = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan StallingHold = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan SweepInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan SweepInterval = ClaimLine.SlowTurn;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<ulong, Line> _lines = [];
-    private readonly Dictionary<TransactionId, Ticket> _claims = [];
+    private readonly Dictionary<ulong, ClaimLine> _lines = [];
+    private readonly Dictionary<TransactionId, ClaimTicket> _claims = [];
+    private readonly long _created = time.GetTimestamp();
     private Timestamp _clock;
     private long _arrivals;
     private bool _isSweeping;
+
+    /// <summary>The time of the present call or sweep, since the queue was created.</summary>
+    private TimeSpan _now;
 
     /// <summary>The number of holders and waiters.</summary>
     public int Count
@@ -54,14 +60,17 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
     {
         if (request.Keys.Length > 0)
             return EnterAsync(request);
-        var continuing = new List<Ticket>();
+        var continuing = new List<ClaimTicket>();
         lock (_gate)
         {
-            _clock = Timestamp.Later(_clock, request.Clock);
+            (_clock, _now) = (Timestamp.Later(_clock, request.Clock), time.GetElapsedTime(_created));
             if (_claims.TryGetValue(request.Id, out var claim))
             {
                 Remove(claim, continuing);
-                Grant(claim.Keys.SelectMany(key => key.Line.Waiters).Select(waiter => waiter.Ticket), continuing);
+                var waiters = claim.Keys.SelectMany(key => key.Line.Waiters).Select(waiter => waiter.Ticket);
+                if (claim is { Holds: true, HasJumped: false } && !TransactionFaults.OldestFirst)
+                    GrantOutOfTurn(waiters, request.IsAbandoned, continuing);
+                Grant(waiters, continuing);
             }
         }
 
@@ -73,10 +82,11 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
     {
         lock (_gate)
         {
+            _now = time.GetElapsedTime(_created);
             if (!_claims.TryGetValue(request.Id, out var claim) && HasRoomFor(request))
             {
                 var keys = Array.ConvertAll(request.Keys, key => (LineOf(key.Hash), key.IsShared));
-                _claims[request.Id] = claim = new(request.Id, keys, _arrivals++) { Since = time.GetTimestamp() };
+                _claims[request.Id] = claim = new(request, keys, _arrivals++, _now);
                 foreach (var (line, isShared) in keys)
                     line.Waiters.Add((claim, isShared));
                 TryGrant(claim);
@@ -84,7 +94,9 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
 
             if (!_isSweeping)
                 SweepAsync().Abandon();
-            return claim is { Holds: false } ? new(claim.Task) : new(new ClaimResult { Clock = _clock });
+            return claim is { Holds: false }
+                ? new(claim.Task)
+                : new(new ClaimResult { Clock = _clock, IsDenied = claim is null });
         }
     }
 
@@ -92,41 +104,71 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
         _claims.Count < MaxClaims
         && !Array.Exists(request.Keys, key => _lines.GetValueOrDefault(key.Hash)?.Waiters.Count >= MaxWaitersOfKey);
 
-    private Line LineOf(ulong hash) => _lines.GetValueOrDefault(hash) ?? (_lines[hash] = new(hash));
+    private ClaimLine LineOf(ulong hash) => _lines.GetValueOrDefault(hash) ?? (_lines[hash] = new(hash));
 
-    private void Grant(IEnumerable<Ticket> waiters, List<Ticket> continuing)
+    private void Grant(IEnumerable<ClaimTicket> waiters, List<ClaimTicket> continuing)
     {
-        foreach (var waiter in waiters.Where(IsGrantable).OrderBy(waiter => waiter.Arrival).ToList())
+        foreach (var waiter in waiters.Where(IsAdmitted).OrderBy(waiter => waiter.Arrival).ToList())
         {
             if (TryGrant(waiter))
                 continuing.Add(waiter);
         }
     }
 
-    private static bool IsGrantable(Ticket claim) =>
-        !claim.Holds && Array.TrueForAll(claim.Keys, static key => key.Line.Admits(key.IsShared));
+    /// <summary>
+    /// Two kinds of waiters go first, but never twice in a row, so that the oldest still get every second turn.
+    /// <para>
+    /// One that holds keys in another queue would pass the length of this queue on to the users of those keys.
+    /// </para>
+    /// <para>
+    /// When callers come faster than a key serves them, the oldest waiter is always about to be cancelled, and nobody
+    /// would commit. So a holder that has given up is followed by the newest waiter, which has most time left.
+    /// </para>
+    /// </summary>
+    private void GrantOutOfTurn(IEnumerable<ClaimTicket> waiters, bool followsAbandoned, List<ClaimTicket> continuing)
+    {
+        var next = waiters.Where(waiter => waiter.HoldsOthers && IsAdmitted(waiter)).MinBy(waiter => waiter.Arrival)
+            ?? (followsAbandoned ? waiters.Where(IsAdmitted).MaxBy(waiter => waiter.Arrival) : null);
+        if (next is null)
+            return;
+        next.HasJumped = true;
+        Hold(next);
+        continuing.Add(next);
+    }
 
-    private bool TryGrant(Ticket claim)
+    private bool IsAdmitted(ClaimTicket claim)
+    {
+        foreach (var (line, isShared) in claim.Keys)
+        {
+            if (!line.Admits(claim, isShared, _now))
+                return false;
+        }
+
+        return !claim.Holds;
+    }
+
+    private bool TryGrant(ClaimTicket claim)
     {
         if (
-            !IsGrantable(claim)
+            !IsAdmitted(claim)
             || EarlierRivalsOf(claim).Any(rival => rival.Overtakes >= MaxOvertakes && !IsStalled(rival))
         )
             return false;
         foreach (var rival in EarlierRivalsOf(claim))
             rival.Overtakes++;
-        (claim.Holds, claim.Since) = (true, time.GetTimestamp());
-        foreach (var (line, isShared) in claim.Keys)
-        {
-            line.Waiters.Remove((claim, isShared));
-            line.Holders.Add(claim);
-            line.IsShared = isShared;
-        }
-
+        Hold(claim);
         return true;
     }
 
-    private static IEnumerable<Ticket> EarlierRivalsOf(Ticket claim)
+    private void Hold(ClaimTicket claim)
+    {
+        Debug.Assert(_gate.IsHeldByCurrentThread && IsAdmitted(claim));
+        claim.GrantedAt = _now;
+        foreach (var (line, isShared) in claim.Keys)
+            line.Grant(claim, isShared);
+    }
+
+    private static IEnumerable<ClaimTicket> EarlierRivalsOf(ClaimTicket claim)
     {
         foreach (var (line, isShared) in claim.Keys)
         {
@@ -138,34 +180,32 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
         }
     }
 
-    private bool IsStalled(Ticket waiter) =>
+    private bool IsStalled(ClaimTicket waiter) =>
         Array.Exists(waiter.Keys, key =>
-            !key.Line.Admits(key.IsShared) && time.GetElapsedTime(key.Line.Holders[0].Since) >= SlowHold
+            key.Line.IsReservedAgainst(waiter)
+            || (!key.Line.Admits(waiter, key.IsShared, _now) && key.Line.HeldFor(_now) >= StallingHold)
         );
 
-    private void Remove(Ticket claim, List<Ticket> continuing)
+    private void Remove(ClaimTicket claim, List<ClaimTicket> continuing)
     {
         _claims.Remove(claim.Id);
         continuing.Add(claim);
         foreach (var (line, isShared) in claim.Keys)
         {
-            if (claim.Holds)
-                line.Holders.Remove(claim);
-            else
-                line.Waiters.Remove((claim, isShared));
-            if (line.Holders.Count + line.Waiters.Count == 0)
+            line.Leave(claim, isShared, _now);
+            if (line.IsEmpty)
                 _lines.Remove(line.Hash);
         }
     }
 
     /// <summary>Call it without the gate.</summary>
-    private void Wake(List<Ticket> continuing)
+    private void Wake(List<ClaimTicket> continuing)
     {
-        ClaimResult result;
+        ClaimResult granted;
         lock (_gate)
-            result = new() { Clock = _clock, HasWaited = true };
+            granted = new() { Clock = _clock, HasWaited = true };
         foreach (var claim in continuing)
-            claim.TrySetResult(result);
+            claim.TrySetResult(claim.Holds ? granted : granted with { IsDenied = true });
     }
 
     /// <summary>Runs while there are claims. A leader's own ticks are rare while it logs nothing.</summary>
@@ -174,12 +214,14 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
         var pause = Task.Delay(SweepInterval, time);
         _isSweeping = true;
         await pause;
-        var continuing = new List<Ticket>();
+        var continuing = new List<ClaimTicket>();
         lock (_gate)
         {
-            _isSweeping = false;
+            (_isSweeping, _now) = (false, time.GetElapsedTime(_created));
             foreach (var claim in _claims.Values.Where(IsOver).ToList())
                 Remove(claim, continuing);
+            foreach (var line in _lines.Values)
+                line.EndIdleReservation(_now);
             Grant(_claims.Values, continuing);
             if (_claims.Count > 0)
                 SweepAsync().Abandon();
@@ -188,34 +230,11 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
         Wake(continuing);
     }
 
-    private bool IsOver(Ticket claim) =>
+    private bool IsOver(ClaimTicket claim) =>
         hasEnded()
         || (
-            time.GetElapsedTime(claim.Since) >= (claim.Holds ? LongestHold : LongestWait)
-            && !(claim.Holds && TransactionFaults.NeverLapse)
+            claim.GrantedAt is { } since
+                ? _now - since >= LongestHold && !TransactionFaults.NeverLapse
+                : _now - claim.EnteredAt >= LongestWait
         );
-
-    /// <summary>The claims of one key, each list with the oldest first.</summary>
-    private sealed class Line(ulong hash)
-    {
-        public ulong Hash => hash;
-        public List<Ticket> Holders { get; } = [];
-        public List<(Ticket Ticket, bool IsShared)> Waiters { get; } = [];
-        public bool IsShared { get; set; }
-
-        public bool Admits(bool isShared) => Holders.Count == 0 || (isShared && IsShared);
-    }
-
-    private sealed class Ticket(TransactionId id, (Line Line, bool IsShared)[] keys, long arrival)
-        : TaskCompletionSource<ClaimResult>
-    {
-        public TransactionId Id => id;
-        public (Line Line, bool IsShared)[] Keys => keys;
-        public long Arrival => arrival;
-        public bool Holds { get; set; }
-
-        /// <summary>When it began to wait, or to hold.</summary>
-        public long Since { get; set; }
-        public int Overtakes { get; set; }
-    }
 }

@@ -168,7 +168,9 @@ public sealed class OneRequestTransaction
                 : attempt > AttemptsWithoutClocks || !_context.AreClocksRemote();
         var written = _request.Writes.Select(write => (new ConflictKey(write.Keyspace, write.Write.Key), false));
         using var claim =
-            rivalry == Rivalry.None ? null : await Claim.TakeAsync(_context, written, budget, cancellationToken);
+            rivalry == Rivalry.None
+                ? null
+                : await Claim.TakeAsync(_context, written, lastDuration: TimeSpan.Zero, budget, cancellationToken);
         return await AttemptAsync(id, settles, budget, cancellationToken);
     }
 

@@ -23,6 +23,9 @@ internal sealed class OpenTransaction(
     /// <summary>Null before the first call. All calls wait for it.</summary>
     private Task? _admitted;
 
+    /// <summary>When its first get went on, after any wait for a claim.</summary>
+    private long _admittedAt;
+
     public TransactionCoordinator Coordinator => coordinator;
 
     public Claim? Claim
@@ -48,7 +51,7 @@ internal sealed class OpenTransaction(
         if (call.Verb == CoordinatorVerb.Find)
             return coordinator.View;
         var (budget, none) = (context.Budget(timeout), CancellationToken.None);
-        if (options is { Claim: null, ReadOnly: false })
+        if (options is { Claim: null, RefusesClaims: false, ReadOnly: false })
             await AdmitAsync(call, timeout);
         return call.Verb switch
         {
@@ -66,6 +69,7 @@ internal sealed class OpenTransaction(
     /// <summary>Call it once, when the transaction is over.</summary>
     public void End()
     {
+        var code = coordinator.State.Failure?.Code;
         lock (_gate)
         {
             if (_gets is not null)
@@ -73,11 +77,12 @@ internal sealed class OpenTransaction(
                     options.Owner,
                     [.. _gets],
                     [.. _updated],
-                    coordinator.State.Failure?.Code == ErrorCode.TransactionConflict
+                    hasLost: code == ErrorCode.TransactionConflict,
+                    context.Time.GetElapsedTime(_admittedAt)
                 );
         }
 
-        Claim?.Dispose();
+        Claim?.Release(isAbandoned: code == ErrorCode.TransactionExpired);
     }
 
     /// <summary>Lets the first get queue, if it looks like that of one of the <see cref="RepeatedLosers"/>.</summary>
@@ -103,11 +108,12 @@ internal sealed class OpenTransaction(
 
         try
         {
-            if (first is not null && losers.KeysFor(options.Owner, Claim.HashOf(key)) is [_, ..] keys)
+            if (first is not null && losers.ClaimFor(options.Owner, Claim.HashOf(key)) is var (keys, lastDuration))
             {
                 Claim = await Claim.TakeAsync(
                     context,
                     keys.Select(each => (each, false)),
+                    lastDuration,
                     context.Budget(timeout),
                     CancellationToken.None
                 );
@@ -119,6 +125,8 @@ internal sealed class OpenTransaction(
         }
         finally
         {
+            if (first is not null)
+                _admittedAt = context.Time.GetTimestamp();
             first?.SetResult();
         }
 

@@ -83,7 +83,7 @@ internal sealed class OpenTransactions(
         {
             if (!_open.TryGetValue(call.Transaction, out open))
                 return _outcomes.TryGetValue(call.Transaction, out var outcome)
-                    ? AnswerAfter(outcome, call)
+                    ? AnswerAfter(outcome.AsFinal(), call)
                     : call.NotFound();
         }
 
@@ -94,9 +94,14 @@ internal sealed class OpenTransactions(
         var answer = await open.AnswerAsync(call, timeout);
         if (wasActive && answer is CommitResult commit)
             onAnswered(context.Time.GetElapsedTime(started), commit.Failure);
-        if (open.Coordinator.IsOver)
-            End(open);
-        return answer;
+        if (!open.Coordinator.IsOver)
+            return answer;
+        End(open);
+        return
+            answer is CommitResult { Failure: not null }
+            && open.Coordinator.State.AsFinal() is { Failure.IsFinal: true } final
+            ? final.ToResult()
+            : answer;
     }
 
     /// <summary>Ends the sweeps, which would keep a stopped node in memory.</summary>

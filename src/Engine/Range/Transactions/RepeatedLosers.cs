@@ -22,23 +22,22 @@ internal sealed class RepeatedLosers(TimeProvider time)
     private readonly Lock _gate = new();
     private readonly Dictionary<(string? Owner, ulong FirstGet), List<Loser>> _losers = [];
 
-    /// <summary>Returns the keys to claim for an attempt; usually none.</summary>
-    public ConflictKey[] KeysFor(string? owner, ulong firstGet)
+    /// <summary>Returns the keys to claim for an attempt, and how long it may take. Usually that is null.</summary>
+    public (ConflictKey[] Keys, TimeSpan LastDuration)? ClaimFor(string? owner, ulong firstGet)
     {
         lock (_gate)
-            return _losers.TryGetValue((owner, firstGet), out var losers)
-                ?
-                [
-                    .. losers
-                        .Where(loser => loser.Count >= Losses && !IsOld(loser))
-                        .OrderByDescending(loser => loser.Count)
-                        .SelectMany(loser => loser.Keys),
-                ]
-                : [];
+        {
+            var due = _losers
+                .GetValueOrDefault((owner, firstGet))
+                ?.Where(loser => loser.Count >= Losses && !IsOld(loser))
+                .OrderByDescending(loser => loser.Count)
+                .ToList();
+            return due is [_, ..] ? ([.. due.SelectMany(loser => loser.Keys)], due.Max(loser => loser.Duration)) : null;
+        }
     }
 
     /// <summary>Notes the end of an attempt, with its gets and those of their keys that it has written.</summary>
-    public void Note(string? owner, ConflictKey[] gets, ConflictKey[] updated, bool hasLost)
+    public void Note(string? owner, ConflictKey[] gets, ConflictKey[] updated, bool hasLost, TimeSpan duration)
     {
         var hashes = Array.ConvertAll(gets, Claim.HashOf);
         var writesFirst = hasLost && Array.Exists(updated, key => Claim.HashOf(key) == hashes[0]);
@@ -50,7 +49,7 @@ internal sealed class RepeatedLosers(TimeProvider time)
             if (same is not null)
                 losers.Remove(same);
             if (hasLost && losers.Count < MaxOfFirstGet && (writesFirst ? updated : same?.Keys) is { } keys)
-                losers.Add(new(keys, hashes, (same?.Count ?? 0) + 1, time.GetTimestamp()));
+                losers.Add(new(keys, hashes, (same?.Count ?? 0) + 1, duration, time.GetTimestamp()));
             if (_losers.Count >= MaxFirstGets)
                 _losers.Clear();
             if (losers.Count > 0)
@@ -60,5 +59,5 @@ internal sealed class RepeatedLosers(TimeProvider time)
 
     private bool IsOld(Loser loser) => time.GetElapsedTime(loser.LostAt) > RememberFor;
 
-    private sealed record Loser(ConflictKey[] Keys, ulong[] Hashes, int Count, long LostAt);
+    private sealed record Loser(ConflictKey[] Keys, ulong[] Hashes, int Count, TimeSpan Duration, long LostAt);
 }

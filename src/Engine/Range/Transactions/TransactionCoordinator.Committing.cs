@@ -155,7 +155,7 @@ public sealed partial class TransactionCoordinator
     private Failure? FindClaimed()
     {
         if (
-            _options.Claim is not []
+            _options is not { Claim: [], SharedClaim: null or [] }
             || !_context.Contention.HasClaims
             || _context.Clock.Now() > Id.Began.Add(KeyQueue.LongestHold)
         )

@@ -49,8 +49,8 @@ internal sealed class Coordinators(
             return TransactionBegun.Failed(unconfirmed.Failure);
         }
 
-        var claim = options is { ReadOnly: false, Claim: [_, ..] keys }
-            ? await Claim.TakeAsync(context, keys.Select(key => (key, false)), budget, cancellationToken)
+        var claim = options is { ReadOnly: false } and ({ Claim: [_, ..] } or { SharedClaim: [_, ..] })
+            ? await Claim.TakeAsync(context, ClaimedKeysOf(options), options.LastDuration, budget, cancellationToken)
             : null;
         var begun = open.Begin(DrawId(options.Owner), options, claim);
         if (begun.Failure is not null)
@@ -60,7 +60,11 @@ internal sealed class Coordinators(
         }
 
         if (!cancellationToken.IsCancellationRequested)
-            return begun with { TakesWrites = true };
+            return begun with
+            {
+                TakesWrites = true,
+                TakesClaimOptions = catalog.Current?.AllNodesKnow(NodeRow.FormatOf060) == true,
+            };
         await open.AnswerAsync(new(begun.Id, CoordinatorVerb.Rollback), budget.Left);
         throw new OperationCanceledException(cancellationToken);
     }
@@ -176,6 +180,11 @@ internal sealed class Coordinators(
         asking.Abandon();
         throw new CoordinatorSilentException(call.Transaction);
     }
+
+    private static IEnumerable<(ConflictKey, bool IsShared)> ClaimedKeysOf(TransactionOptions options) =>
+        (options.Claim ?? [])
+            .Select(key => (key, false))
+            .Concat((options.SharedClaim ?? []).Select(key => (key, true)));
 
     private static Failure SeenInFuture(Timestamp seen) =>
         Failure.NotApplied(

@@ -67,7 +67,7 @@ public sealed class KeyQueueTests
         Pass(KeyQueue.LongestHold);
         Assert.Equal([true, true, false, false, false], claims.Select(claim => claim.IsCompleted));
         Pass(KeyQueue.LongestWait - KeyQueue.LongestHold);
-        Assert.All(claims, claim => Assert.True(claim.IsCompleted));
+        Assert.Equal([false, false, true, true, true], claims.Select(claim => claim.Answered().IsDenied));
         Assert.Equal(0, _queue.Count);
     }
 
@@ -81,9 +81,84 @@ public sealed class KeyQueueTests
         Assert.All(claims, claim => Assert.True(claim.IsCompleted));
     }
 
+    [Fact]
+    public void After_a_slow_turn_quick_claims_have_the_key_for_four_times_as_long()
+    {
+        Assert.True(Holds(1, "a"));
+        var (slow, id) = (Enter(2, "a", lastMilliseconds: 100), 3);
+        Assert.False(Enter(id, "a", lastMilliseconds: 25).IsCompleted);
+        Pass(TimeSpan.FromMilliseconds(100));
+        Release(1);
+
+        for (; !slow.IsCompleted; id++)
+        {
+            Assert.Equal([true, false], [Holds(id, "a"), Holds(id + 1, "a")]);
+            Pass(TimeSpan.FromMilliseconds(10));
+            Release(id);
+        }
+
+        Assert.Equal(40, id - 3);
+    }
+
+    [Theory]
+    [InlineData(5, 50)] // the key stays free
+    [InlineData(60, 0)] // the claim was not quick after all
+    public void A_reservation_ends_early_unless_quick_claims_use_it(int holdsFor, int thenFreeFor)
+    {
+        Assert.True(Holds(1, "a"));
+        var slow = Enter(2, "a", lastMilliseconds: 100);
+        Assert.False(Holds(3, "a"));
+        Pass(TimeSpan.FromMilliseconds(100));
+        Release(1);
+        Assert.Equal([false, true], [slow.IsCompleted, Holds(3, "a")]);
+
+        Pass(TimeSpan.FromMilliseconds(holdsFor));
+        Release(3);
+        Pass(TimeSpan.FromMilliseconds(thenFreeFor));
+
+        Assert.False(slow.Answered().IsDenied);
+    }
+
+    [Fact]
+    public void Readers_do_not_join_slow_readers_while_a_writer_waits()
+    {
+        Assert.Equal([true, false, true], [Holds(1, "A"), Holds(2, "a"), Holds(3, "A")]);
+        Pass(ClaimLine.SlowTurn);
+        Assert.False(Holds(4, "A"));
+    }
+
+    [Fact]
+    public void A_holder_that_gives_up_is_followed_by_the_newest_waiter_but_not_twice_in_a_row()
+    {
+        var claims = Enumerable.Range(1, 5).Select(id => Enter(id, "a")).ToList();
+
+        foreach (var (holder, next) in new[] { (1, 5), (5, 2), (2, 4), (4, 3) })
+        {
+            Assert.False(claims[next - 1].IsCompleted);
+            _queue
+                .AnswerAsync(new(new(default, (ulong)holder), [], default) { IsAbandoned = true })
+                .AsTask()
+                .Answered();
+            Assert.True(claims[next - 1].IsCompleted);
+        }
+    }
+
+    [Fact]
+    public void Waiters_that_hold_other_keys_get_every_second_turn()
+    {
+        var claims = Enumerable.Range(1, 5).Select(id => Enter(id, "a", holdsOthers: id > 3)).ToList();
+
+        foreach (var (holder, next) in new[] { (1, 4), (4, 2), (2, 5), (5, 3) })
+        {
+            Assert.False(claims[next - 1].IsCompleted);
+            Release(holder);
+            Assert.True(claims[next - 1].IsCompleted);
+        }
+    }
+
     private void Pass(TimeSpan time)
     {
-        for (var step = TimeSpan.FromMilliseconds(100); time > TimeSpan.Zero; time -= step)
+        for (var step = TimeSpan.FromMilliseconds(5); time > TimeSpan.Zero; time -= step)
             _time.Advance(step);
     }
 
@@ -91,7 +166,7 @@ public sealed class KeyQueueTests
 
     private void Release(int id) => Enter(id, "").Answered();
 
-    private Task<ClaimResult> Enter(int id, string keys) =>
+    private Task<ClaimResult> Enter(int id, string keys, int lastMilliseconds = 0, bool holdsOthers = false) =>
         _queue
             .AnswerAsync(
                 new(
@@ -99,6 +174,10 @@ public sealed class KeyQueueTests
                     [.. keys.Select(key => new ClaimedKey(char.ToUpperInvariant(key), char.IsUpper(key)))],
                     new Timestamp((ulong)id)
                 )
+                {
+                    LastDuration = TimeSpan.FromMilliseconds(lastMilliseconds),
+                    HoldsOthers = holdsOthers,
+                }
             )
             .AsTask();
 }

@@ -5,6 +5,7 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation;
+using GrainDb.Simulation.Hosting;
 using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
@@ -125,13 +126,57 @@ public sealed class QueueingTests : IDisposable
     }
 
     [Fact]
+    public void A_node_does_not_claim_for_a_client_whose_claim_would_lapse()
+    {
+        var slow = KeyQueue.LongestHold * 1.5;
+        for (var i = 0; i <= RepeatedLosers.Losses; i++)
+        {
+            var (lost, hasEnded) = (default(Failure), false);
+            _node.Process.Start(async () => (lost, hasEnded) = (await CountAsync(_node, claim: null, slow), true));
+            _cluster.World.RunUntil(() => false, TimeSpan.FromMilliseconds(100));
+
+            // It would have to give way to a claim.
+            Assert.Null(_cluster.Run(_node, () => CountAsync(_node, [])));
+            Assert.True(_cluster.World.RunUntil(() => hasEnded, Timeout));
+            Assert.Equal(ErrorCode.TransactionConflict, lost?.Code);
+        }
+    }
+
+    [Fact]
+    public void A_refusal_that_has_aborted_a_commit_is_final()
+    {
+        var (store, id) = (
+            _node.Host.Requests.Transactions,
+            _cluster.Run(_node, () => BeginAsync(_node, claim: null)).Id
+        );
+        TransactWrite[] writes =
+        [
+            new(Ordered, ObservedTransaction.Put("a", "1"), null),
+            new(Ordered, ObservedTransaction.Put("x", "1"), null),
+        ];
+        _cluster.Network.Drops = message => message.Content is RangeMessage { Content: RangePrepare };
+
+        var first = _cluster.Run(_node, CommitAsync);
+        _cluster.Network.Drops = null;
+
+        Assert.True(
+            first.Failure is { Outcome: Outcome.NotApplied, Retryable: true, IsFinal: true },
+            $"{first.Failure}"
+        );
+        Assert.Equal(first.Failure, _cluster.Run(_node, CommitAsync).Failure);
+
+        Task<CommitResult> CommitAsync() =>
+            store.WriteAndCommitAsync(id, apiKeyId: null, writes, idempotency: null, Timeout, None);
+    }
+
+    [Fact]
     public void A_loser_delays_nobody_who_shares_only_a_read_with_it()
     {
         var losers = new RepeatedLosers(_node.Time);
         for (var i = 0; i < RepeatedLosers.Losses; i++)
-            losers.Note(owner: null, Both, [Both[1]], hasLost: true);
+            losers.Note(owner: null, Both, [Both[1]], hasLost: true, TimeSpan.Zero);
 
-        Assert.Empty(losers.KeysFor(owner: null, Claim.HashOf(Both[0])));
+        Assert.Null(losers.ClaimFor(owner: null, Claim.HashOf(Both[0])));
     }
 
     [Fact]
