@@ -27,6 +27,8 @@ internal sealed class ClientProcess
 
     public Random Random { get; }
 
+    public TimeProvider Time => _time;
+
     /// <summary>A node that runs, as a load balancer would choose it. It may be paused or cut off.</summary>
     public string AnyNode() => Any([.. _cluster.Running.Select(node => node.Name).DefaultIfEmpty(_cluster.Names[0])]);
 

@@ -15,6 +15,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Simulation.Claims;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Eventual;
@@ -39,7 +40,7 @@ internal static class Commands
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --transcripts FOLDER
                GrainDb.Simulation --large NODES RANGES
-               GrainDb.Simulation (--control | --requests | --leases | --queries | --merges)
+               GrainDb.Simulation (--control | --requests | --leases | --queries | --merges | --claims)
                                   (--seeds N [--from S] | --seed S [--trace]) [--variant X]
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
                                   [--variant X] [--scenario X] [--policy X] [--tiny | --no-tiny]
@@ -59,6 +60,7 @@ internal static class Commands
           --leases      of many holders of leases; variants: see LeaseFaults
           --queries     of queries and indexes under writers; variants: see IndexFaults
           --merges      of a sliding window, whose empty ranges go; variants: see MergingFaults
+          --claims      of unequal callers on busy keys; variants: see TransactionFaults and CoordinatorFaults
           --eventual    of eventual keyspaces; variants: see EventualFaults, scenarios: see EventualScenario,
                         policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
@@ -119,6 +121,7 @@ internal static class Commands
                 "--leases" => (control = (each, trace) => LeaseRun.One(each, trace).Violation) is not null,
                 "--queries" => (control = (each, trace) => QueryRun.One(each, trace).Violation) is not null,
                 "--merges" => (control = (each, trace) => WindowRun.One(each, trace).Violation) is not null,
+                "--claims" => (control = ClaimRun.One) is not null,
                 "--eventual" => isEventual = true,
                 "--scenario" when arguments.Contains("--eventual") => Enum.TryParse<EventualScenario>(
                     next,
@@ -170,6 +173,7 @@ internal static class Commands
                     typeof(ParticipantFaults),
                     typeof(RoutingFaults),
                     typeof(CoordinatorFaults),
+                    typeof(TransactionFaults),
                     typeof(LeaseFaults),
                     typeof(IndexFaults),
                     typeof(MergingFaults),

@@ -1,5 +1,6 @@
 using System.Runtime.Loader;
 using BenchmarkDotNet.Running;
+using GrainDb.Benchmarks.Claims;
 using GrainDb.Benchmarks.Client;
 using GrainDb.Benchmarks.Mvcc;
 using GrainDb.Benchmarks.Server;
@@ -41,6 +42,13 @@ if (args is ["transaction-loads"])
             name.Name == "GrainDb.Client" ? new AssemblyLoadContext("released").LoadFromAssemblyPath(client) : null;
     await TransactionLoads.RunAsync(Console.In, Console.Out);
     return 0;
+}
+
+// test/Measure/compare-claims.sh runs this.
+if (args is ["claim-mixes", var target, var rounds, var seconds, .. var names])
+{
+    var mixes = new ClaimMixes(names, int.Parse(rounds), TimeSpan.FromSeconds(int.Parse(seconds)), Console.Out);
+    return await (target == "silo" ? mixes.RunInSiloAsync() : mixes.RunOnClientAsync(target)) ? 0 : 3;
 }
 
 // dotnet run -c Release --project test/Tools/Benchmarks -- grain-figures
