@@ -96,13 +96,9 @@ internal sealed class Tails(
     {
         if (!files.FileExists(PathOf(range)))
             return;
-        var (first, tail) = (AsidePathOf(range, replica), DurableFile.ReadAll(files, PathOf(range)));
+        var first = AsidePathOf(range, replica);
         var aside = first;
-        for (
-            var number = 2;
-            files.FileExists(aside) && !DurableFile.ReadAll(files, aside).SequenceEqual(tail);
-            number++
-        )
+        for (var number = 2; files.FileExists(aside) && !IsKnownCopy(aside, PathOf(range)); number++)
             aside = $"{first}-{number}";
         if (!files.FileExists(aside))
             files.Link(PathOf(range), aside);
@@ -230,6 +226,19 @@ internal sealed class Tails(
             return manifest.Find(range) is { IsOpened: true } entry && !manifest.IsRemoved(range, replica)
                 ? entry
                 : null;
+    }
+
+    /// <summary>A file that cannot be read is kept again, so that its replica can still be replaced.</summary>
+    private bool IsKnownCopy(string copy, string original)
+    {
+        try
+        {
+            return DurableFile.ReadAll(files, copy).SequenceEqual(DurableFile.ReadAll(files, original));
+        }
+        catch (IOException)
+        {
+            return false;
+        }
     }
 
     private string AsidePathOf(RangeId range, Guid replica) => $"{PathOf(range)}.aside-{replica:N}";
