@@ -37,7 +37,7 @@ follow $page 'Filter, sort and page a list'
 follow $page 'Count and group'
 
 # A page gets what has changed since its list. When it connects again it gets what it has missed, and nothing twice.
-feed=$tracker/feed?from=$(sed 's/.*"asOf":"\([^"]*\)".*/\1/' page.json)
+feed="$tracker/feed?from="$(sed 's/.*"asOf":"\([^"]*\)".*/\1/' page.json)
 curl -fsS "$tracker/issues" --json '{"title":"After the list"}' >/dev/null
 start feed curl -sN "$feed"
 await feed 'id: '
