@@ -406,7 +406,7 @@ public sealed class GrainDbClient : IDisposable
             options.RetryFor,
             static key => key.Keyspace,
             () => DelegatePace.Of(callersWork),
-            TimeProvider.System
+            _transport.Time
         );
         return attempts.RunAsync<T, GrainDbException>(
             async () =>

@@ -5,7 +5,7 @@ using GrainDb.Shared;
 
 namespace GrainDb.Server;
 
-/// <summary>Begins the transactions of a silo with their claims, for delegates and for the rounds of an update.</summary>
+/// <summary>Begins the transactions of a silo with their claims, for delegates and for updates.</summary>
 internal static class LocalClaims
 {
     /// <summary>The node releases the claim of a begin that is cancelled.</summary>

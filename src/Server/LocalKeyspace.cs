@@ -123,14 +123,20 @@ public sealed partial class LocalKeyspace<T>
     {
         ArgumentNullException.ThrowIfNull(change);
         await using var rounds = LocalClaims.BeginRounds(_node, cancellationToken);
-        if (_node.QueuedKeys.Contains(Name, key))
-            await rounds.QueueAsync([(Name, KeyText.Encode(key))], lastDuration: TimeSpan.Zero);
+        var mustQueue = _node.QueuedKeys.Contains(Name, key);
         while (true)
         {
             var read = await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken);
             var found = Format.Read(key, read);
             if (change(found) is not { HasValue: true, Value: var value })
                 return found;
+            if (mustQueue)
+            {
+                mustQueue = false;
+                await rounds.QueueAsync([(Name, KeyText.Encode(key))], lastDuration: TimeSpan.Zero);
+                continue;
+            }
+
             var lifetime = KeyUpdate.LifetimeOf(found is not null, found?.ExpiresAt, ttl, Ttl.Keep);
             var write = Format.Put(key, value, lifetime) with
             {

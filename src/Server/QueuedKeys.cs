@@ -4,8 +4,9 @@ using GrainDb.Shared;
 namespace GrainDb.Server;
 
 /// <summary>
-/// The keys for which delegates of this silo queue. An update in a silo is quicker than the hand-over of a claim, so it
-/// would beat one holder after the other. It therefore joins such a queue before its first round. Thread-safe.
+/// The keys for which delegates of this silo queue to write them. An update in a silo is quicker than the hand-over of
+/// a claim, so it would beat one holder after the other. It therefore joins such a queue before its first put.
+/// Thread-safe.
 /// </summary>
 internal sealed class QueuedKeys
 {
@@ -34,7 +35,7 @@ internal sealed class QueuedKeys
 
     private void Add(ClaimRequest<(string Keyspace, string Key)>? claim, int count)
     {
-        foreach (var (key, _) in claim?.Keys ?? [])
+        foreach (var (key, _) in Array.FindAll(claim?.Keys ?? [], key => !key.IsShared))
         {
             lock (_gate)
             {

@@ -25,7 +25,7 @@ internal sealed class TransactionAttempts<TKey>(
     /// <summary>As many keys as a transaction can write. Further ones that it reads count as unused.</summary>
     private const int MaxNotedKeys = 10_000;
 
-    /// <summary>An attempt gives way to a queue during its first second, so there must be ample time for another.</summary>
+    /// <summary>An attempt gives way to a queue in its first second, so it needs ample time for another.</summary>
     private static readonly TimeSpan TimeToGiveWay = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
@@ -104,16 +104,13 @@ internal sealed class TransactionAttempts<TKey>(
         {
             try
             {
-                var result = await attempt();
-                NoteDuration();
-                return result;
+                return await TimeAsync(attempt);
             }
             catch (TFailure failure) when (mayRunAgain(failure) && Elapsed < retryFor)
             {
                 var queues = false;
                 if (_begun is var (_, couldQueue) && conflictKeysOf(failure) is { } keys)
                 {
-                    NoteDuration();
                     _claimed = NextClaim([.. keys]);
                     queues = couldQueue && Claim is { Keys: [_, ..] } && turns++ < ClaimRules.TurnsWithoutPause;
                 }
@@ -131,18 +128,25 @@ internal sealed class TransactionAttempts<TKey>(
         }
     }
 
-    private void NoteDuration()
+    private async Task<T> TimeAsync<T>(Func<Task<T>> attempt)
     {
-        if (_begun is not var (at, _))
-            return;
-        _lastDuration = time.GetElapsedTime(at);
-        Pace?.LastDuration = LastDuration;
+        try
+        {
+            return await attempt();
+        }
+        finally
+        {
+            if (_begun is var (at, _))
+            {
+                _lastDuration = time.GetElapsedTime(at);
+                Pace?.LastDuration = LastDuration;
+            }
+        }
     }
 
     /// <summary>
     /// A claimed key counts as read, so one that the delegate did not use would only cause conflicts. A conflict names
-    /// only some of the busy keys, so it also claims what it has updated in their keyspaces. Other keyspaces have other
-    /// queues, and a guess is not worth the round trip to them.
+    /// only some of the busy keys, so it also claims all that it has updated.
     /// </summary>
     private (TKey Key, bool IsShared)[] NextClaim(TKey[] conflicting)
     {
@@ -150,17 +154,11 @@ internal sealed class TransactionAttempts<TKey>(
         {
             var earlier = (_named ?? []).Union(Claimed.Select(claimed => claimed.Key)).ToList();
             var busy = conflicting.Union(earlier).Where(key => !earlier.Contains(key) || IsUsed(key)).ToList();
-            var keyspaces = busy.Concat(conflicting).Select(keyspaceOf).ToHashSet(StringComparer.Ordinal);
             var guessed =
                 _named is [_, ..] ? []
                 : _written.Count > 0 ? _written.Where(_read.Contains)
                 : _read;
-            return
-            [
-                .. busy.Union(guessed.Where(key => keyspaces.Contains(keyspaceOf(key))))
-                    .Take(ClaimRules.MaxKeys)
-                    .Select(key => (key, IsShared: !IsWritten(key))),
-            ];
+            return [.. busy.Union(guessed).Take(ClaimRules.MaxKeys).Select(key => (key, IsShared: !IsWritten(key)))];
         }
     }
 

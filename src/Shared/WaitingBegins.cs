@@ -1,9 +1,9 @@
 namespace GrainDb.Shared;
 
 /// <summary>
-/// Lets the begins that wait for a claim have at most a quarter of a program's connections. If they took all, the commit
-/// for which they wait would find none, and neither would other calls. Further begins for the same key wait here, behind
-/// those that were sent. One for another key would have to wait for strangers, so it makes no claim. Thread-safe.
+/// Lets the begins that wait for a claim have at most a quarter of a program's connections. If they took all, the
+/// commit for which they wait would find none, and neither would other calls. Further begins for the same key wait
+/// here, behind those that were sent. One for another key would wait for nothing, so it makes no claim. Thread-safe.
 /// </summary>
 /// <param name="connections">How many the program may have to one node.</param>
 /// <param name="time">Source of durations.</param>
@@ -17,6 +17,9 @@ internal sealed class WaitingBegins<TKey>(int connections, TimeProvider time)
     private readonly Lock _gate = new();
     private readonly Dictionary<TKey, Line> _lines = [];
     private int _free = connections < 2 ? 0 : Math.Max(1, connections / 4);
+
+    /// <summary>Whether a key has found no connection. One that has several then gives one back.</summary>
+    private bool _isWanted;
 
     /// <summary>Sends a begin that queues, once it may. Returns null if it may not.</summary>
     /// <param name="key">The first key of its claim.</param>
@@ -77,7 +80,11 @@ internal sealed class WaitingBegins<TKey>(int connections, TimeProvider time)
             }
 
             if (line is null)
+            {
+                _isWanted = true;
                 return false;
+            }
+
             waiter = line.Waiters.AddLast(new TaskCompletionSource());
         }
 
@@ -103,13 +110,19 @@ internal sealed class WaitingBegins<TKey>(int connections, TimeProvider time)
             _lines.GetValueOrDefault(key)?.HasCancelled = true;
     }
 
-    /// <summary>As in a node's queue, the newest waiter follows a cancellation, because the oldest has no time left.</summary>
+    /// <summary>As in a node's queue, the newest waiter follows a cancellation, since it has most time left.</summary>
     private void Leave(TKey key)
     {
         LinkedListNode<TaskCompletionSource>? next;
         lock (_gate)
         {
             var line = _lines[key];
+            if (_isWanted && line.Sent > 1)
+            {
+                (_isWanted, _free, line.Sent) = (false, _free + 1, line.Sent - 1);
+                return;
+            }
+
             next = line is { HasCancelled: true, HasJumped: false } ? line.Waiters.Last : line.Waiters.First;
             (line.HasJumped, line.HasCancelled) = (next != line.Waiters.First, false);
             if (next is not null)

@@ -93,7 +93,7 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
             throw BadInput.Of(ErrorCode.Forbidden, "A write needs an API key with the role writer.");
         RequireKeyspace(keyspace);
         if (!Covers(keyspace, prefix))
-            throw OutOfScope(isInterval: !write);
+            throw OutOfScope();
     }
 
     /// <summary>Requires that one scope contains the whole interval of a scan.</summary>
@@ -101,7 +101,7 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
     {
         RequireKeyspace(keyspace);
         if (key.Scopes?.Any(scope => scope.Keyspace == keyspace && Contains(scope.Prefix, scan)) == false)
-            throw OutOfScope(isInterval: true);
+            throw OutOfScope();
     }
 
     public void Require(TransactRequest request)
@@ -155,30 +155,22 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
             throw BadInput.Of(ErrorCode.Forbidden, "Only the API key that began a transaction can use it.");
     }
 
-    /// <param name="isInterval">Whether the request may be for several keys.</param>
-    public static GrainDbException OutOfScope(bool isInterval = false) =>
+    public static GrainDbException OutOfScope() =>
         BadInput.Of(
             ErrorCode.Forbidden,
-            "The request reaches outside the keyspaces and prefixes of its API key."
-                + (isInterval ? " A scan or a feed must stay within one prefix." : "")
+            "The request reaches outside the keyspaces and prefixes of its API key. "
+                + "A scan or a feed must stay within one prefix."
         );
 
     /// <summary>The refusal begins with the step's place in the body, by which clients find its key.</summary>
     private void RequireStep(string list, int index, string keyspace, ReadOnlySpan<byte> prefix, bool write)
     {
-        try
-        {
-            Require(keyspace, prefix, write);
-        }
-        catch (GrainDbException refused)
-        {
-            throw new GrainDbException(
-                refused.Failure with
-                {
-                    Detail = $"$.{list}[{index}]: {refused.Failure.Detail}",
-                }
+        if (!Covers(keyspace, prefix))
+            throw BadInput.Of(
+                ErrorCode.Forbidden,
+                $"$.{list}[{index}] is outside the keyspaces and prefixes of the API key."
             );
-        }
+        Require(keyspace, prefix, write);
     }
 
     private static bool HasScopeIn(IReadOnlyList<KeyScope> scopes, string keyspace) =>

@@ -38,7 +38,7 @@ internal sealed class RequestedClaim
         options with
         {
             Claim = _body.Claim is [] || _keys.Count > 0 ? Select(isShared: false) : null,
-            SharedClaim = Select(isShared: true),
+            SharedClaim = _keys.Count > 0 ? Select(isShared: true) : null,
             LastDuration = _body.LastDuration is { } text
                 ? Duration.Read("lastDuration", text, TimeSpan.Zero, TimeSpan.FromHours(1))
                 : TimeSpan.Zero,
@@ -90,7 +90,7 @@ internal sealed class RequestedClaim
     }
 
     private ConflictKey[] Select(bool isShared) =>
-        _keys.Count == 0 ? [] : [.. _keys.Where(key => key.IsShared == isShared).Select(key => key.Name)];
+        [.. _keys.Where(key => key.IsShared == isShared).Select(key => key.Name)];
 
     /// <summary>A client claims what its last attempt has tried, so a wrong key must not fail the next one.</summary>
     private static ConflictKey? IfWritable(TransactionClaim claimed, Caller? caller)

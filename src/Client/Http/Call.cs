@@ -56,6 +56,9 @@ internal sealed class Call
     /// <summary>Whether a cancellation only prevents further attempts, and lets the present one end.</summary>
     public bool FinishesAttempt { get; set; }
 
+    /// <summary>Whether its caller can do without it, so that it is not repeated.</summary>
+    public bool IsOptional { get; set; }
+
     public ReadOnlyMemory<byte>? Body { get; init; }
 
     public string? MediaType { get; init; }

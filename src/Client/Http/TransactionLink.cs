@@ -51,9 +51,9 @@ internal sealed class TransactionLink : IDisposable
     )
     {
         if (claim is not { Keys: [_, ..] })
-            return await SendBeginAsync(transport, options, claim, cancellationToken);
-        return await TryQueueAsync(transport, options, claim, cancellationToken)
-            ?? await SendBeginAsync(transport, options, claim: null, cancellationToken);
+            return await SendBeginAsync(transport, options, claim, isOptional: false, cancellationToken);
+        return await TryQueueAsync(transport, options, claim, isOptional: false, cancellationToken)
+            ?? await SendBeginAsync(transport, options, claim: null, isOptional: false, cancellationToken);
     }
 
     /// <summary>Begins with a claim of some keys. Returns null if too many begins wait already.</summary>
@@ -61,6 +61,7 @@ internal sealed class TransactionLink : IDisposable
         Transport transport,
         TransactionOptions options,
         ClaimRequest<QualifiedKey> claim,
+        bool isOptional,
         CancellationToken cancellationToken
     )
     {
@@ -71,7 +72,7 @@ internal sealed class TransactionLink : IDisposable
             {
                 Key = new(first.Key.Bytes.ToArray()),
             },
-            () => SendBeginAsync(transport, options, claim, cancellationToken),
+            () => SendBeginAsync(transport, options, claim, isOptional, cancellationToken),
             static link => link.RollBackAsync(),
             cancellationToken
         );
@@ -129,6 +130,7 @@ internal sealed class TransactionLink : IDisposable
         Transport transport,
         TransactionOptions options,
         ClaimRequest<QualifiedKey>? claim,
+        bool isOptional,
         CancellationToken cancellationToken
     )
     {
@@ -153,7 +155,7 @@ internal sealed class TransactionLink : IDisposable
                     isInTransaction: true
                 )
                 .Named("begin");
-            call.FinishesAttempt = sent is { Keys: [_, ..] };
+            (call.FinishesAttempt, call.IsOptional) = (sent is { Keys: [_, ..] }, isOptional);
             var answer = await transport.SendAsync(
                 isNewForm ? call.Shareable(hints.FirstKey) : call,
                 cancellationToken

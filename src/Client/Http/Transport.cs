@@ -137,7 +137,7 @@ internal sealed class Transport : IDisposable
             range?.Learn(answer);
             if (answer.Failure is not { } failure)
                 return answer;
-            if (!RetryRules.MayRepeat(failure, call.IsInTransaction))
+            if (call.IsOptional || !RetryRules.MayRepeat(failure, call.IsInTransaction))
                 return answer.With(RetryRules.Conclude(failure, call, isUnknown));
 
             call.MayShare &= attempts < _endpoints.Count; // a proxy may fail only bundles

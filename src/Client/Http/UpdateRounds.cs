@@ -31,7 +31,10 @@ internal static class UpdateRounds
     {
         try
         {
-            if (await TransactionLink.TryQueueAsync(transport, new(), claim, cancellationToken) is not { } link)
+            if (
+                await TransactionLink.TryQueueAsync(transport, new(), claim, isOptional: true, cancellationToken)
+                is not { } link
+            )
                 return null;
             return () => cancellationToken.IsCancellationRequested ? link.RollBackAsync() : link.CommitNothingAsync();
         }

@@ -18,7 +18,7 @@ public sealed record RangeClaim(
     [Id(3)]
     internal TimeSpan LastDuration { get; init; }
 
-    /// <summary>Whether its transaction holds keys in another queue, whose users wait for it meanwhile.</summary>
+    /// <summary>Whether its transaction holds busy keys in another queue, whose users wait for it meanwhile.</summary>
     [Id(4)]
     internal bool HoldsOthers { get; init; }
 

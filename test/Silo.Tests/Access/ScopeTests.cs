@@ -225,7 +225,7 @@ public sealed class ScopeTests(ClosedServer server)
         );
 
         Assert.Equal(
-            (403, "$.writes[1]: The request reaches outside the keyspaces and prefixes of its API key."),
+            (403, "$.writes[1] is outside the keyspaces and prefixes of the API key."),
             (commit.Status, $"{commit.Json["detail"]}")
         );
     }

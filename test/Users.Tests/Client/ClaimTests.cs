@@ -26,7 +26,10 @@ public sealed class ClaimTests : IDisposable
     public ClaimTests(ClusterFixture fixture)
     {
         (_fixture, _keys) = (fixture, fixture.Client.Keyspace<long>("default"));
-        _client = new(new Transport(ClusterFixture.OptionsFor(fixture.Cluster), _handler, TimeProvider.System));
+
+        // By this clock no attempt is too slow for a claim, however busy the machine is.
+        var time = new FakeTimeProvider(DateTimeOffset.UtcNow) { AutoAdvanceAmount = TimeSpan.FromMicroseconds(1) };
+        _client = new(new Transport(ClusterFixture.OptionsFor(fixture.Cluster), _handler, time));
         _handler.Around = async (request, send) =>
         {
             var route = request.RequestUri!.Segments[^1];
@@ -183,17 +186,25 @@ public sealed class ClaimTests : IDisposable
             .Select(caller => SendAsync(caller, _key, caller == 2 ? cancelling.Token : Ending))
             .ToList();
 
-        Assert.Null(await SendAsync(6, "another", Ending));
         Assert.Equal(2, sent.Reader.Count);
         await cancelling.CancelAsync();
         await Assert.ThrowsAsync<TaskCanceledException>(() => callers[2]);
-        await sent.Reader.ReadAsync(Ending); // it stays unanswered, so the others go one after the other
-        foreach (var expected in (int[])[1, 5, 3, 4])
+        var (_, first) = await sent.Reader.ReadAsync(Ending); // until it is answered, the others go one by one
+        foreach (var expected in (int[])[1, 5, 3])
         {
             var (caller, answer) = await sent.Reader.ReadAsync(Ending).AsTask().WaitAsync(Hanging.Limit, Ending);
             Assert.Equal(expected, caller);
             answer.SetResult("begun");
         }
+
+        // Another key gets no connection at once, but the next one that is free.
+        await sent.Reader.ReadAsync(Ending).AsTask().WaitAsync(Hanging.Limit, Ending);
+        _ = SendAsync(6, _key, Ending);
+        Assert.Null(await SendAsync(7, "another", Ending));
+        first.SetResult("begun");
+        await callers[0];
+        _ = SendAsync(7, "another", Ending);
+        Assert.Equal((true, 7), (sent.Reader.TryRead(out var last), last.Caller));
 
         Task<string?> SendAsync(int caller, string key, CancellationToken cancellationToken) =>
             small.WaitingBegins.TrySendAsync(

@@ -25,10 +25,10 @@ public sealed class TransactionAttemptsTests
     [InlineData("", "k,k,k l,l,k", "l")]
     [InlineData("", "p,o,p", "P")]
     [InlineData("", "p,o,p p,p,p", "p")]
-    [InlineData("", "ax,ax,x", "x")]
-    [InlineData("", "ax,ax,x ax,ax,a", "ax")]
+    [InlineData("", "ax,ax,x", "xa")]
     [InlineData("n", "k,k,n", "")]
     [InlineData("n", "*,k,n", "N")]
+    [InlineData("x", "*,k,x", "")]
     [InlineData("n", "k,k,n nk,nk,k", "kn")]
     public async Task The_next_attempt_claims_the_busy_keys_as_they_were_used(
         string named,

@@ -53,7 +53,7 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
     }
 
     [Fact]
-    public async Task An_update_queues_behind_a_delegate_that_has_claimed_its_key()
+    public async Task An_update_joins_the_queue_of_a_delegate_and_a_transaction_without_claims_does_not()
     {
         await silo.Db.CreateKeyspaceAsync("queued", Token);
         var (numbers, claims) = (silo.Db.Keyspace<int>("queued"), 0L);
@@ -80,6 +80,9 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
             Token
         );
         await update!;
+        await silo
+            .Db.WithoutClaims()
+            .TransactAsync([("queued", "k")], txn => txn.PutAsync(numbers, "other", 2), null, Token);
 
         Assert.Equal((2, 1), (Interlocked.Read(ref claims), (await numbers.GetAsync("k", Token))!.Value));
     }

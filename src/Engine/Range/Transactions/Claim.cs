@@ -166,16 +166,28 @@ internal sealed class Claim : IDisposable
     )
     {
         var (time, began) = (_context.Time, _context.Time.GetTimestamp());
+        var held = Array.FindAll(_places, other => other is { GrantedAt: not null, IsReleased: false });
         place.IsAsked = true;
         var asking = _context.AskQueue(
             place.Queue,
             new(place.Id, place.Keys, _context.Clock.Last)
             {
                 LastDuration = lastDuration,
-                HoldsOthers = Array.Exists(_places, other => other.GrantedAt is not null),
+                HoldsOthers = Array.Exists(held, other => other.Waited is not null),
             }
         );
-        await asking.WaitAsync(timeout, time, cancellationToken).Quietly();
+
+        // A much slower holder of this queue must not also stop the users of the keys that it holds already.
+        var patience = KeyQueue.StallingHold + (2 * lastDuration);
+        if (held.Length > 0 && patience < timeout)
+        {
+            await asking.WaitAsync(patience, time, cancellationToken).Quietly();
+            foreach (var other in asking.IsCompleted ? [] : held)
+                Release(other, isAbandoned: false);
+        }
+
+        if (timeout - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero)
+            await asking.WaitAsync(left, time, cancellationToken).Quietly();
         if (asking.IsCompletedSuccessfully && await asking is { Failure: null } answer)
         {
             _context.Clock.TryReceive(answer.Clock);
@@ -222,6 +234,8 @@ internal sealed class Claim : IDisposable
         public bool IsAsked { get; set; }
         public TimeSpan? Waited { get; set; }
         public long? GrantedAt { get; set; }
+
+        public bool IsReleased => Volatile.Read(ref _isReleased) == 1;
 
         /// <summary>True only for the first caller.</summary>
         public bool TryRelease() => Interlocked.Exchange(ref _isReleased, 1) == 0;

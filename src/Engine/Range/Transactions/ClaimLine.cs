@@ -32,9 +32,17 @@ internal sealed class ClaimLine(ulong hash)
     /// <summary>In the order of their arrival.</summary>
     public List<(ClaimTicket Ticket, bool IsShared)> Waiters { get; } = [];
 
-    public bool IsEmpty => Holders.Count + Waiters.Count == 0;
+    /// <summary>A reservation outlasts the claims, because a quick caller makes none while it is alone.</summary>
+    public bool IsUnused => Holders.Count + Waiters.Count == 0 && _reservation is null;
 
-    /// <summary>A reader does not join slow readers while a writer waits, because it would prolong their turn.</summary>
+    public void Enter(ClaimTicket claim, bool isShared, TimeSpan now)
+    {
+        if (Holders.Count + Waiters.Count == 0)
+            _freeSince = now; // quick callers give way from now on, and so show whether they are still there
+        Waiters.Add((claim, isShared));
+    }
+
+    /// <summary>A reader does not join slow readers while a writer waits, or their turn might never end.</summary>
     public bool Admits(ClaimTicket claim, bool isShared, TimeSpan now) =>
         !IsReservedAgainst(claim)
         && (
@@ -79,10 +87,10 @@ internal sealed class ClaimLine(ulong hash)
         }
     }
 
-    /// <summary>Ends a reservation that quick claims no longer use.</summary>
+    /// <summary>Ends the reservation of a free key if its time is over, or if quick claims no longer use it.</summary>
     public void EndIdleReservation(TimeSpan now)
     {
-        if (Holders.Count == 0 && now - _freeSince >= SlowTurn)
+        if (Holders.Count == 0 && (now >= _reservation?.Until || (Waiters.Count > 0 && now - _freeSince >= SlowTurn)))
             _reservation = null;
     }
 

@@ -31,7 +31,7 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
     public static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(2);
 
     /// <summary>Who waits for an older holder blocks nobody, or that holder would delay keys of others.</summary>
-    private static readonly TimeSpan StallingHold = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan StallingHold = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan SweepInterval = ClaimLine.SlowTurn;
 
@@ -88,7 +88,7 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
                 var keys = Array.ConvertAll(request.Keys, key => (LineOf(key.Hash), key.IsShared));
                 _claims[request.Id] = claim = new(request, keys, _arrivals++, _now);
                 foreach (var (line, isShared) in keys)
-                    line.Waiters.Add((claim, isShared));
+                    line.Enter(claim, isShared, _now);
                 TryGrant(claim);
             }
 
@@ -118,7 +118,7 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
     /// <summary>
     /// Two kinds of waiters go first, but never twice in a row, so that the oldest still get every second turn.
     /// <para>
-    /// One that holds keys in another queue would pass the length of this queue on to the users of those keys.
+    /// One that holds busy keys in another queue would pass the length of this queue on to their users.
     /// </para>
     /// <para>
     /// When callers come faster than a key serves them, the oldest waiter is always about to be cancelled, and nobody
@@ -193,7 +193,7 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
         foreach (var (line, isShared) in claim.Keys)
         {
             line.Leave(claim, isShared, _now);
-            if (line.IsEmpty)
+            if (line.IsUnused)
                 _lines.Remove(line.Hash);
         }
     }
@@ -208,7 +208,7 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
             claim.TrySetResult(claim.Holds ? granted : granted with { IsDenied = true });
     }
 
-    /// <summary>Runs while there are claims. A leader's own ticks are rare while it logs nothing.</summary>
+    /// <summary>Runs while there are lines. A leader's own ticks are rare while it logs nothing.</summary>
     private async Task SweepAsync()
     {
         var pause = Task.Delay(SweepInterval, time);
@@ -221,9 +221,14 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
             foreach (var claim in _claims.Values.Where(IsOver).ToList())
                 Remove(claim, continuing);
             foreach (var line in _lines.Values)
+            {
                 line.EndIdleReservation(_now);
+                if (line.IsUnused)
+                    _lines.Remove(line.Hash);
+            }
+
             Grant(_claims.Values, continuing);
-            if (_claims.Count > 0)
+            if (_lines.Count > 0)
                 SweepAsync().Abandon();
         }
 

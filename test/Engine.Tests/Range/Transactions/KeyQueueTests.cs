@@ -120,6 +120,18 @@ public sealed class KeyQueueTests
     }
 
     [Fact]
+    public void A_reservation_lasts_while_a_quick_caller_has_the_key_without_claims()
+    {
+        Assert.Equal([true, false], [Holds(1, "a"), Holds(2, "a")]);
+        Pass(TimeSpan.FromMilliseconds(100));
+        Release(1);
+        Release(2);
+        Pass(TimeSpan.FromMilliseconds(100));
+
+        Assert.Equal([false, true], [Enter(3, "a", lastMilliseconds: 100).IsCompleted, Holds(4, "a")]);
+    }
+
+    [Fact]
     public void Readers_do_not_join_slow_readers_while_a_writer_waits()
     {
         Assert.Equal([true, false, true], [Holds(1, "A"), Holds(2, "a"), Holds(3, "A")]);

@@ -102,6 +102,12 @@ internal sealed record CallerMix(string Name, params CallerKind[] Kinds)
             new("both", 1, Count, Account, Stock)
         ),
         new(
+            "slow-neighbour",
+            new("slow", 2, Count, Stock) { Wait = Milliseconds(800) },
+            new("accounts", 8, Count, Account) { MustKeepRate = true },
+            new("both", 1, Count, Account, Stock)
+        ),
+        new(
             "puts",
             Counters,
             new("waiting", 4, Count, Stock) { Wait = Milliseconds(10) },

@@ -33,7 +33,7 @@ internal sealed class MixRound(CallerMix mix, IMixProgram program, string prefix
             var counting = Array.FindAll(users, kind => kind.Work is CallerWork.Count or CallerWork.Update);
             var (least, doubts) = (counting.Sum(CommitsOf), counting.Sum(kind => _tallies[kind.Name].Doubts));
             if (await program.GetAsync(Prefixed(key)) is var count && !(count >= least && count <= least + doubts))
-                return $"{key} has counted to {count}, after {least} commits and {doubts} calls that may have committed";
+                return $"{key} has counted to {count}, after {least} commits and {doubts} uncertain calls";
         }
 
         return null;
