@@ -428,9 +428,9 @@ public sealed class GrainDbClient : IDisposable
         );
     }
 
-    private static SocketsHttpHandler CreateHandler(GrainDbClientOptions options)
+    internal static SocketsHttpHandler CreateHandler(GrainDbClientOptions options)
     {
-        var handler = Connections.ToNodes();
+        var handler = Connections.ToNodes(options);
         options.ConfigureHandler?.Invoke(handler);
         ServerTrust.Configure(handler, options.CaFile, $"{nameof(options.CaFile)} (CA= in a connection string)");
         return handler;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 
 namespace GrainDb.Client;
 
@@ -27,6 +28,14 @@ public sealed class GrainDbClientOptions
     public bool PreferNearest { get; set; } = true;
 
     /// <summary>
+    /// Whether each IP address of an endpoint's host name becomes an endpoint; false by default. Set it if one name
+    /// stands for all nodes, as that of a headless service in Kubernetes does. The client keeps the name for TLS and
+    /// the header <c>Host</c>, and follows changes of its addresses. As with any list of endpoints, a call's first
+    /// attempt then gets only half of <see cref="Timeout"/>. A name that is reached through a proxy stays one endpoint.
+    /// </summary>
+    public bool ResolveEndpoints { get; set; }
+
+    /// <summary>
     /// Whether concurrent calls to one endpoint share requests; true by default. Each keeps its own outcome and time
     /// limit. Turn it off for a proxy that must see each call.
     /// </summary>
@@ -41,6 +50,9 @@ public sealed class GrainDbClientOptions
 
     /// <summary>Changes how the client connects, for example its proxy or its own certificate.</summary>
     public Action<SocketsHttpHandler>? ConfigureHandler { get; set; }
+
+    /// <summary>Returns the addresses of a host. Tests and benchmarks replace it.</summary>
+    internal Func<string, Task<IPAddress[]>> LookUp { get; set; } = Dns.GetHostAddressesAsync;
 
     /// <summary>
     /// Reads a connection string, such as
@@ -89,6 +101,9 @@ public sealed class GrainDbClientOptions
                     break;
                 case "PREFERNEAREST" when bool.TryParse(value, out var prefers):
                     options.PreferNearest = prefers;
+                    break;
+                case "RESOLVEENDPOINTS" when bool.TryParse(value, out var resolves):
+                    options.ResolveEndpoints = resolves;
                     break;
                 default:
                     throw new ArgumentException(

@@ -14,7 +14,8 @@ internal sealed class ReadinessCheck(Transport transport) : IHealthCheck
     )
     {
         var problems = new List<string>();
-        await foreach (var asked in Task.WhenEach(transport.AskEach("/health/ready", Limit, cancellationToken)))
+        var questions = await transport.AskEachAsync("/health/ready", Limit, cancellationToken);
+        await foreach (var asked in Task.WhenEach(questions))
         {
             var (address, answer) = await asked;
             if (answer.Failure is not { } failure)

@@ -16,7 +16,7 @@ internal sealed class Connection : IDisposable
 
     public Connection(GrainDbClientOptions options)
     {
-        var handler = Connections.ToNodes();
+        var handler = Connections.ToNodes(options);
         ServerTrust.Configure(handler, options.CaFile, $"--ca or {CommonOptions.CaVariable}");
         _transport = new Transport(options, handler, TimeProvider.System);
         Client = new GrainDbClient(_transport);

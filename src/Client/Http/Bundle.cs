@@ -37,15 +37,13 @@ internal sealed class Bundle
     }
 
     /// <summary>Sends the bundle and ends all its calls. It does not throw.</summary>
-    public async Task RunAsync(HttpClient http, Uri uri, Action onRefused)
+    public async Task RunAsync(HttpClient http, Endpoints.Endpoint endpoint, Uri uri, Action onRefused)
     {
         try
         {
             EndOne();
-            using var request = new HttpRequestMessage(HttpMethod.Post, uri)
-            {
-                Content = new ReadOnlyMemoryContent(WantedRequests()),
-            };
+            using var request = endpoint.AddHost(new(HttpMethod.Post, uri));
+            request.Content = new ReadOnlyMemoryContent(WantedRequests());
             request.Content.Headers.TryAddWithoutValidation("Content-Type", BundlePart.MediaType);
             using var response = await http.SendAsync(
                 request,

@@ -24,6 +24,7 @@ internal sealed class Bundler : IThreadPoolWorkItem, IDisposable
 
     private readonly Lock _lock = new();
     private readonly HttpClient _http;
+    private readonly Endpoints.Endpoint _endpoint;
     private readonly Uri _uri;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
@@ -33,9 +34,9 @@ internal sealed class Bundler : IThreadPoolWorkItem, IDisposable
     private bool _isUrgent;
     private long _pausedUntil = long.MinValue;
 
-    public Bundler(string address, HttpClient http, TimeProvider time)
+    public Bundler(Endpoints.Endpoint endpoint, HttpClient http, TimeProvider time)
     {
-        (_uri, _http, _time) = (new(address + BundlePart.Path), http, time);
+        (_endpoint, _uri, _http, _time) = (endpoint, new(endpoint.Address + BundlePart.Path), http, time);
         // A bundle is no part of any caller's trace.
         using var apart = ExecutionContext.SuppressFlow();
         _timer = time.CreateTimer(_ => Flush(int.MaxValue), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -91,7 +92,7 @@ internal sealed class Bundler : IThreadPoolWorkItem, IDisposable
 
     private async Task RunAsync(Bundle bundle)
     {
-        await bundle.RunAsync(_http, _uri, Pause);
+        await bundle.RunAsync(_http, _endpoint, _uri, Pause);
         lock (_lock)
         {
             _underWay--;

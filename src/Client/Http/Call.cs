@@ -205,13 +205,13 @@ internal sealed class Call
         return this;
     }
 
-    /// <param name="address">The endpoint.</param>
+    /// <param name="endpoint">Where it goes.</param>
     /// <param name="limit">The time for this attempt.</param>
     /// <param name="repeatsFor">How long further attempts may still arrive; null if that is unknown.</param>
     /// <exception cref="ArgumentException">A header has characters that none can have.</exception>
-    public HttpRequestMessage ToRequest(string address, TimeSpan limit, TimeSpan? repeatsFor = null)
+    public HttpRequestMessage ToRequest(Endpoints.Endpoint endpoint, TimeSpan limit, TimeSpan? repeatsFor = null)
     {
-        var request = new HttpRequestMessage(Method, address + Path);
+        var request = endpoint.CreateRequest(Method, Path);
         WriteHeaders(
             request.Headers,
             static (headers, name, value) => headers.TryAddWithoutValidation(name, Checked(name, value)),

@@ -1,3 +1,4 @@
+using System.Net;
 using GrainDb.Shared;
 
 namespace GrainDb.Client.Http;
@@ -19,12 +20,11 @@ internal static class Connections
     /// </summary>
     private static readonly TimeSpan ConsentTimeout = TimeSpan.FromSeconds(5);
 
-    public static SocketsHttpHandler ToAnyServer() =>
-        new() { ConnectCallback = new HostAddresses().OpenAsync, Proxy = new EnvironmentProxy() };
+    public static SocketsHttpHandler ToAnyServer() => Create(Dns.GetHostAddressesAsync);
 
-    public static SocketsHttpHandler ToNodes()
+    public static SocketsHttpHandler ToNodes(GrainDbClientOptions options)
     {
-        var handler = ToAnyServer();
+        var handler = Create(options.LookUp);
         handler.ConnectTimeout = ConnectTimeout;
         handler.PooledConnectionLifetime = ConnectionLifetime;
         handler.Expect100ContinueTimeout = ConsentTimeout;
@@ -32,4 +32,11 @@ internal static class Connections
         handler.UseCookies = false;
         return handler;
     }
+
+    private static SocketsHttpHandler Create(Func<string, Task<IPAddress[]>> lookUp) =>
+        new()
+        {
+            ConnectCallback = new HostAddresses(lookUp, TimeProvider.System).OpenAsync,
+            Proxy = new EnvironmentProxy(),
+        };
 }

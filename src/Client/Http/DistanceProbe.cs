@@ -16,14 +16,15 @@ internal sealed class DistanceProbe(Endpoints endpoints, HttpClient http, TimePr
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
 
     private long _dueAt = long.MinValue;
+    private IReadOnlyList<Endpoints.Endpoint> _measured = endpoints.All;
 
-    /// <summary>Starts a measurement if the last one is old.</summary>
+    /// <summary>Starts a measurement if the last one is old, or the endpoints have changed.</summary>
     /// <returns>Ends with that measurement, and does not fail.</returns>
     public Task MeasureIfDueAsync()
     {
         var (now, dueAt) = (time.GetTimestamp(), Volatile.Read(ref _dueAt));
         if (
-            now < dueAt
+            (now < dueAt && ReferenceEquals(_measured, endpoints.All))
             || Interlocked.CompareExchange(
                 ref _dueAt,
                 now + (long)(Interval.TotalSeconds * time.TimestampFrequency),
@@ -32,10 +33,13 @@ internal sealed class DistanceProbe(Endpoints endpoints, HttpClient http, TimePr
         )
             return Task.CompletedTask;
         using (ExecutionContext.SuppressFlow()) // it is no part of the caller's trace
-            return Task.Run(async () => endpoints.Rank(await Task.WhenAll(endpoints.Addresses.Select(MeasureAsync))));
+            return BeginMeasurement(_measured = endpoints.All);
     }
 
-    private async Task<TimeSpan?> MeasureAsync(string address)
+    private Task BeginMeasurement(IReadOnlyList<Endpoints.Endpoint> all) =>
+        Task.Run(async () => endpoints.Rank(all, await Task.WhenAll(all.Select(MeasureAsync))));
+
+    private async Task<TimeSpan?> MeasureAsync(Endpoints.Endpoint endpoint)
     {
         using var late = new CancellationTokenSource(Limit, time);
         TimeSpan? quickest = null;
@@ -44,7 +48,8 @@ internal sealed class DistanceProbe(Endpoints endpoints, HttpClient http, TimePr
             for (var i = 0; i < Samples; i++)
             {
                 var began = time.GetTimestamp();
-                using var response = await http.GetAsync(new Uri($"{address}/health/live"), late.Token);
+                using var request = endpoint.CreateRequest(HttpMethod.Get, "/health/live");
+                using var response = await http.SendAsync(request, late.Token);
                 // A proxy without its node; a refusal shows the distance as well as a success.
                 if (response.StatusCode >= HttpStatusCode.InternalServerError)
                     return null;

@@ -1,3 +1,6 @@
+using System.Diagnostics;
+using System.Net;
+
 namespace GrainDb.Client.Http;
 
 /// <summary>
@@ -17,16 +20,22 @@ internal sealed class Endpoints
 
     private readonly TimeProvider _time;
     private readonly Lock _lock = new();
-    private readonly Endpoint[] _endpoints;
+    private readonly Func<Endpoint, Bundler>? _createBundler;
+
+    /// <summary>The endpoints in the user's order. The array is replaced and never changed.</summary>
+    private volatile Endpoint[] _endpoints = [];
 
     /// <summary>The endpoints, the preferred one first.</summary>
-    private Endpoint[] _ranked;
+    private Endpoint[] _ranked = [];
     private long _rotation;
 
-    public Endpoints(IEnumerable<string> addresses, TimeProvider time)
+    /// <param name="addresses">The URLs that the user gave.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="createBundler">Null if calls share no requests.</param>
+    public Endpoints(IEnumerable<string> addresses, TimeProvider time, Func<Endpoint, Bundler>? createBundler = null)
     {
-        _time = time;
-        _ranked = _endpoints = [.. addresses.Select(address => new Endpoint(Check(address)))];
+        (_time, _createBundler) = (time, createBundler);
+        Replace([.. addresses.Select(address => new Endpoint(Check(address)))]);
         if (_endpoints.Length == 0)
             throw new ArgumentException(
                 "There is no endpoint; name at least one, like http://localhost:8080.",
@@ -38,39 +47,55 @@ internal sealed class Endpoints
 
     public bool AreAllUntrusted => Array.TrueForAll(_endpoints, endpoint => endpoint.IsUntrusted);
 
+    /// <summary>The present endpoints. It is the same object until <see cref="Replace"/> changes them.</summary>
     public IReadOnlyList<Endpoint> All => _endpoints;
 
-    public IEnumerable<string> Addresses => _endpoints.Select(endpoint => endpoint.Address);
+    /// <summary>
+    /// Sets the endpoints. Calls that are under way at a removed one go on, so its bundler is not disposed. That needs
+    /// no disposal, because its timer runs only while a call waits.
+    /// </summary>
+    public void Replace(Endpoint[] endpoints)
+    {
+        lock (_lock)
+        {
+            foreach (var endpoint in _endpoints.Except(endpoints))
+                endpoint.IsRemoved = true;
+            foreach (var endpoint in endpoints)
+            {
+                endpoint.IsRemoved = false;
+                endpoint.Bundler ??= _createBundler?.Invoke(endpoint);
+            }
+            _endpoints = endpoints;
+            SortByDistance();
+        }
+    }
 
     /// <summary>
     /// Prefers near endpoints from now on. Those that are about as near as the nearest keep the user's order.
     /// </summary>
-    /// <param name="roundTrips">For each of <see cref="Addresses"/>; null if it did not answer.</param>
-    public void Rank(IReadOnlyList<TimeSpan?> roundTrips)
+    /// <param name="measured">The endpoints when the measurement began.</param>
+    /// <param name="roundTrips">For each of them; null if it did not answer.</param>
+    public void Rank(IReadOnlyList<Endpoint> measured, IReadOnlyList<TimeSpan?> roundTrips)
     {
-        var near = (roundTrips.Min() * 1.5) + Noise;
-        Endpoint[] ranked =
-        [
-            .. _endpoints
-                .Zip(roundTrips)
-                .OrderBy(pair => pair.Second <= near ? TimeSpan.Zero : pair.Second ?? TimeSpan.MaxValue)
-                .Select(pair => pair.First),
-        ];
         lock (_lock)
-            _ranked = ranked;
+        {
+            foreach (var (endpoint, roundTrip) in measured.Zip(roundTrips))
+                endpoint.RoundTrip = roundTrip;
+            SortByDistance();
+        }
     }
 
     /// <param name="leader">
     /// Is chosen if it works, and is in the region of the nearest one. A node there finds out sooner than the client
     /// that another region is cut off.
     /// </param>
-    /// <param name="among">Limits the choice, and holds for at least one endpoint; null for all.</param>
-    public Endpoint Choose(Endpoint? leader = null, Predicate<Endpoint>? among = null)
+    /// <param name="route">Limits the choice; null for no limit.</param>
+    public Endpoint Choose(Endpoint? leader = null, IncrementRoute? route = null)
     {
         lock (_lock)
         {
             if (
-                leader is { IsBalancer: false }
+                leader is { IsBalancer: false, IsRemoved: false }
                 && !_ranked[0].IsBalancer
                 && leader.Region == _ranked[0].Region
                 && (leader.Rest == TimeSpan.Zero || leader.DeservesTrial)
@@ -80,7 +105,7 @@ internal sealed class Endpoints
                 return leader;
             }
             var now = _time.GetUtcNow();
-            var ranked = among is null ? _ranked : Array.FindAll(_ranked, among);
+            var ranked = route is null ? _ranked : route.Limit(_ranked);
             foreach (var endpoint in ranked)
             {
                 if (endpoint.Rest == TimeSpan.Zero)
@@ -132,6 +157,16 @@ internal sealed class Endpoints
         }
     }
 
+    private void SortByDistance()
+    {
+        Debug.Assert(_lock.IsHeldByCurrentThread);
+        var near = (_endpoints.Min(endpoint => endpoint.RoundTrip) * 1.5) + Noise;
+        _ranked =
+        [
+            .. _endpoints.OrderBy(each => each.RoundTrip <= near ? TimeSpan.Zero : each.RoundTrip ?? TimeSpan.MaxValue),
+        ];
+    }
+
     /// <summary>
     /// Drops the user and the password. HttpClient never sends them, but messages and spans would show them.
     /// </summary>
@@ -166,7 +201,24 @@ internal sealed class Endpoints
     /// <param name="address">The address without a slash at its end.</param>
     internal sealed class Endpoint(string address)
     {
+        private string _description = address;
+
         public string Address { get; } = address;
+
+        /// <summary>
+        /// The header <c>Host</c> if <see cref="Address"/> has an IP address in the place of a name; otherwise null.
+        /// <see cref="SocketsHttpHandler"/> also uses that name for the TLS handshake and the certificate's check.
+        /// </summary>
+        public string? Host { get; private init; }
+
+        /// <summary>Null if calls share no requests.</summary>
+        public Bundler? Bundler { get; set; }
+
+        /// <summary>Whether it is no longer one of <see cref="All"/>. Known ranges may still name it.</summary>
+        public bool IsRemoved { get; set; }
+
+        /// <summary>Null if it was not measured yet, or did not answer.</summary>
+        public TimeSpan? RoundTrip { get; set; }
 
         /// <summary>Length of its rest; zero while it works.</summary>
         public TimeSpan Rest { get; set; }
@@ -193,6 +245,28 @@ internal sealed class Endpoints
 
         public bool IsBalancer => Suspicion > 0;
 
-        public override string ToString() => Address;
+        /// <summary>Returns a new endpoint for one address of this endpoint's host name.</summary>
+        public Endpoint At(IPAddress ip)
+        {
+            var url = new Uri(Address);
+            return new($"{url.Scheme}://{new IPEndPoint(ip, url.Port)}{url.AbsolutePath.TrimEnd('/')}")
+            {
+                Host = url.IsDefaultPort ? url.IdnHost : $"{url.IdnHost}:{url.Port}",
+                _description = $"{Address} at {ip}",
+            };
+        }
+
+        /// <param name="method">The method.</param>
+        /// <param name="path">Path and query, encoded.</param>
+        public HttpRequestMessage CreateRequest(HttpMethod method, string path) => AddHost(new(method, Address + path));
+
+        public HttpRequestMessage AddHost(HttpRequestMessage request)
+        {
+            if (Host is not null)
+                request.Headers.Host = Host;
+            return request;
+        }
+
+        public override string ToString() => _description;
     }
 }

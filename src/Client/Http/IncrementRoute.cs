@@ -13,10 +13,12 @@ internal sealed class IncrementRoute(Endpoints.Endpoint first, string keyspace)
     /// <summary>Whether all nodes pass the increment to the same region; null until a node has told.</summary>
     private bool? _hasOneRegion;
 
-    public bool Allows(Endpoints.Endpoint endpoint) =>
-        endpoint == first
-        || _hasOneRegion == true
-        || (first is { Region: { } region, IsBalancer: false } && !endpoint.IsBalancer && endpoint.Region == region);
+    /// <summary>
+    /// Returns the endpoints that may get the increment. If the first one has been removed and no other is allowed,
+    /// that is still the first one.
+    /// </summary>
+    public Endpoints.Endpoint[] Limit(Endpoints.Endpoint[] endpoints) =>
+        Array.FindAll(endpoints, Allows) is { Length: > 0 } allowed ? allowed : [first];
 
     /// <summary>Asks for the regions of the endpoints and the replicas, if that could allow more endpoints.</summary>
     /// <param name="layouts">Sends the questions.</param>
@@ -59,4 +61,9 @@ internal sealed class IncrementRoute(Endpoints.Endpoint first, string keyspace)
                 endpoints.All.Select(each => each.Region).OfType<string>().Distinct(StringComparer.Ordinal).Count()
                 == 1;
     }
+
+    private bool Allows(Endpoints.Endpoint endpoint) =>
+        endpoint == first
+        || _hasOneRegion == true
+        || (first is { Region: { } region, IsBalancer: false } && !endpoint.IsBalancer && endpoint.Region == region);
 }

@@ -7,7 +7,11 @@ namespace GrainDb.Client.Http;
 /// Asks endpoints for the layout of a keyspace, and notes the node and the region that answer there. A node answers
 /// from its own view, so it needs no majority of the catalog. Thread-safe.
 /// </summary>
-internal sealed class LayoutReader(Endpoints endpoints, Func<string, Task<Answer?>> ask, TimeProvider time)
+internal sealed class LayoutReader(
+    Endpoints endpoints,
+    Func<Endpoints.Endpoint, string, Task<Answer?>> ask,
+    TimeProvider time
+)
 {
     /// <summary>Calls that fail together share their questions, but an answer about regions must not get old.</summary>
     public static readonly TimeSpan SharedFor = TimeSpan.FromSeconds(1);
@@ -21,8 +25,7 @@ internal sealed class LayoutReader(Endpoints endpoints, Func<string, Task<Answer
         try
         {
             if (
-                await ask($"{endpoint.Address}/v1/keyspaces/{UrlPath.Segment(keyspace)}/layout")
-                    is not { Failure: null } answer
+                await ask(endpoint, $"/v1/keyspaces/{UrlPath.Segment(keyspace)}/layout") is not { Failure: null } answer
                 || answer.Read(WireJson.Default.LayoutDocument) is not { Ranges: not null } read
             )
                 return null;

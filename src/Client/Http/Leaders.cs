@@ -40,19 +40,21 @@ internal sealed class Leaders(Endpoints endpoints, LayoutReader reader, TimeProv
             layout = _layouts.GetOrAdd(key.Keyspace, new Layout());
         }
         var range = layout.Find(key.Key.Bytes.Span);
-        // A read also shows whether an endpoint that failed is back.
-        if (
-            (range is not { IsDoubtful: false } || time.GetElapsedTime(layout.ReadAt) > LongestInterval)
-            && layout.CountMiss(time, needsRegions)
-        )
+        // A read also shows whether an endpoint that failed is back, and which node answers at a new one.
+        var isMiss =
+            range is not { IsDoubtful: false }
+            || !ReferenceEquals(layout.ReadFrom, endpoints.All)
+            || time.GetElapsedTime(layout.ReadAt) > LongestInterval;
+        if (isMiss && layout.CountMiss(time, needsRegions))
             BeginRead(key.Keyspace, layout);
         return range;
     }
 
     private void BeginRead(string keyspace, Layout layout)
     {
+        var all = layout.ReadFrom = endpoints.All;
         using (ExecutionContext.SuppressFlow()) // it is no part of the caller's trace
-            Reading = Task.Run(() => Task.WhenAll(endpoints.All.Select(each => ReadAsync(each, keyspace, layout))));
+            Reading = Task.Run(() => Task.WhenAll(all.Select(each => ReadAsync(each, keyspace, layout))));
     }
 
     private async Task ReadAsync(Endpoints.Endpoint endpoint, string keyspace, Layout layout)
@@ -89,6 +91,9 @@ internal sealed class Leaders(Endpoints endpoints, LayoutReader reader, TimeProv
         private bool _wasRead;
 
         public long ReadAt { get; private set; }
+
+        /// <summary>The endpoints that the last read asked.</summary>
+        public IReadOnlyList<Endpoints.Endpoint>? ReadFrom { get; set; }
 
         public bool IsHashed { get; set; }
 

@@ -16,10 +16,10 @@ internal sealed class Transport : IDisposable
 
     private readonly HttpClient _http;
     private readonly Endpoints _endpoints;
+    private readonly EndpointResolver? _resolver;
     private readonly DistanceProbe? _probe;
     private readonly LayoutReader _layouts;
     private readonly Leaders? _leaders;
-    private readonly Dictionary<Endpoints.Endpoint, Bundler> _bundlers;
     private readonly TimeProvider _time;
     private readonly DatabaseClock _clock;
 
@@ -28,16 +28,15 @@ internal sealed class Transport : IDisposable
 
     public Transport(GrainDbClientOptions options, HttpMessageHandler handler, TimeProvider time)
     {
-        _endpoints = new Endpoints(options.Endpoints, time);
         _http = new HttpClient(handler) { Timeout = System.Threading.Timeout.InfiniteTimeSpan };
+        _endpoints = new(options.Endpoints, time, options.ShareRequests ? each => new(each, _http, time) : null);
         if (!string.IsNullOrEmpty(options.ApiKey))
             _http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", $"Bearer {options.ApiKey}");
-        _probe = options.PreferNearest && _endpoints.Count > 1 ? new DistanceProbe(_endpoints, _http, time) : null;
+        if (options.ResolveEndpoints)
+            _resolver = new(_endpoints, options.LookUp, ResolvedAddressBypass.Install(handler, _endpoints.All), time);
+        _probe = options.PreferNearest ? new DistanceProbe(_endpoints, _http, time) : null;
         _layouts = new(_endpoints, AskQuietlyAsync, time);
         _leaders = _probe is null ? null : new Leaders(_endpoints, _layouts, time);
-        _bundlers = options.ShareRequests
-            ? _endpoints.All.ToDictionary(endpoint => endpoint, endpoint => new Bundler(endpoint.Address, _http, time))
-            : [];
         WaitingBegins = new((handler as SocketsHttpHandler)?.MaxConnectionsPerServer ?? int.MaxValue, time);
         _time = time;
         _clock = new(time);
@@ -49,8 +48,11 @@ internal sealed class Transport : IDisposable
 
     public TimeProvider Time => _time;
 
-    /// <summary>Null if the client goes to no leaders.</summary>
-    public Leaders? Leaders => _leaders;
+    /// <summary>Null if the client goes to no leaders, or has only one endpoint now.</summary>
+    public Leaders? Leaders => _endpoints.Count > 1 ? _leaders : null;
+
+    /// <summary>Null unless the client resolves its endpoints.</summary>
+    public EndpointResolver? Resolver => _resolver;
 
     public TransactionHints Transactions { get; } = new();
 
@@ -109,13 +111,15 @@ internal sealed class Transport : IDisposable
         var began = _time.GetTimestamp();
         var isUnknown = call.IsWrite && call.MayArriveAgain;
         var left = Timeout;
-        var range = call.LeaderOf is { } key ? _leaders?.Find(key, needsRegions: call.IsIncrement) : null;
+        if (_resolver is not null)
+            left = await WaitForAddressesAsync(left, cancellationToken);
+        var range = call.LeaderOf is { } key ? Leaders?.Find(key, needsRegions: call.IsIncrement) : null;
         IncrementRoute? route = null;
         Failure? reason = null;
         for (var attempts = 1; ; attempts++)
         {
+            var endpoint = call.SentTo = attempts == 1 ? ChooseFirst(call, range?.Leader) : Choose(route: route);
             var limit = RetryRules.LimitAttempt(left, _endpoints.Count > 1);
-            var endpoint = call.SentTo = attempts == 1 ? ChooseFirst(call, range?.Leader) : ChooseAgain(route);
 
             // The id of an interactive transaction already lets it commit only once, and only until its deadline.
             long? sent = call is { IsWrite: true, IsInTransaction: false } ? _clock.Elapsed : null;
@@ -167,17 +171,36 @@ internal sealed class Transport : IDisposable
         TryAsync(ChooseFirst(call, leader: null), call, limit, repeatsFor: null, cancellationToken);
 
     /// <summary>Sends a GET once to each endpoint. All have ended within the limit.</summary>
-    public IEnumerable<Task<(string Address, Answer Answer)>> AskEach(
+    public async Task<IEnumerable<Task<(string Address, Answer Answer)>>> AskEachAsync(
         string path,
         TimeSpan limit,
         CancellationToken cancellationToken
-    ) =>
-        _endpoints.All.Select(async endpoint =>
+    )
+    {
+        var left = await WaitForAddressesAsync(limit - Grace, cancellationToken);
+        return _endpoints.All.Select(async endpoint =>
             (
-                endpoint.Address,
-                await TryAsync(endpoint, Call.Harmless(HttpMethod.Get, path), limit - Grace, null, cancellationToken)
+                endpoint.ToString(),
+                await TryAsync(endpoint, Call.Harmless(HttpMethod.Get, path), left, null, cancellationToken)
             )
         );
+    }
+
+    /// <summary>
+    /// Lets a call of a new or idle client wait for the addresses of its names, for at most half of its time.
+    /// </summary>
+    /// <returns>The time that the call has left.</returns>
+    private async ValueTask<TimeSpan> WaitForAddressesAsync(TimeSpan limit, CancellationToken cancellationToken)
+    {
+        ThrowIfDisposed();
+        if (_resolver?.RefreshIfDue() is not { IsCompleted: false } lookups)
+            return limit;
+        var (began, half) = (_time.GetTimestamp(), limit / 2);
+        // The attempt that follows reports a cancellation.
+        await lookups.WaitAsync(half, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var waited = _time.GetElapsedTime(began);
+        return waited < half ? limit - waited : half;
+    }
 
     private async Task<Answer> TryAsync(
         Endpoints.Endpoint endpoint,
@@ -195,8 +218,7 @@ internal sealed class Transport : IDisposable
         using var link = cancellationToken.UnsafeRegister(Cancel, ending);
         using var disposal = Disposed.UnsafeRegister(Cancel, ending);
         // A bundle cannot continue a trace.
-        var bundler =
-            call.MayShare && Activity.Current is not { Recorded: true } ? _bundlers.GetValueOrDefault(endpoint) : null;
+        var bundler = call.MayShare && Activity.Current is not { Recorded: true } ? endpoint.Bundler : null;
         try
         {
             Answer? answer = null;
@@ -211,7 +233,7 @@ internal sealed class Transport : IDisposable
             }
             if (answer is null || (answer == Answer.LeftOut && !call.IsWrite))
             {
-                using var request = call.ToRequest(endpoint.Address, limit, repeatsFor);
+                using var request = call.ToRequest(endpoint, limit, repeatsFor);
                 using var response = await _http.SendAsync(
                     request,
                     HttpCompletionOption.ResponseHeadersRead,
@@ -241,14 +263,14 @@ internal sealed class Transport : IDisposable
     /// <exception cref="GrainDbException">The request was refused.</exception>
     public async Task<(EventStream? Stream, Failure? Failure)> OpenAsync(Call call, CancellationToken cancellationToken)
     {
-        ThrowIfDisposed();
+        var limit = await WaitForAddressesAsync(Timeout, cancellationToken);
         var endpoint = Choose();
-        using var late = new CancellationTokenSource(Timeout + Grace, _time);
+        using var late = new CancellationTokenSource(limit + Grace, _time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token, Disposed);
         Answer answer;
         try
         {
-            using var request = call.ToRequest(endpoint.Address, Timeout);
+            using var request = call.ToRequest(endpoint, limit);
             var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ending.Token);
             if (response.StatusCode == HttpStatusCode.OK)
             {
@@ -283,7 +305,7 @@ internal sealed class Transport : IDisposable
     /// <summary>Notes that a stream ended. Its node stops or is gone, so another one should continue it.</summary>
     public Failure NoteEnd(EventStream stream)
     {
-        _endpoints.Failed(stream.Endpoint);
+        NoteFailure(stream.Endpoint);
         return Failure.Unanswered($"{stream.Endpoint} ended the stream.");
     }
 
@@ -291,8 +313,8 @@ internal sealed class Transport : IDisposable
     {
         _disposed.Cancel();
         _http.Dispose();
-        foreach (var bundler in _bundlers.Values)
-            bundler.Dispose();
+        foreach (var endpoint in _endpoints.All)
+            endpoint.Bundler?.Dispose();
     }
 
     /// <summary>
@@ -305,22 +327,22 @@ internal sealed class Transport : IDisposable
     private Endpoints.Endpoint ChooseFirst(Call call, Endpoints.Endpoint? leader) =>
         call.Preferred is { Rest.Ticks: 0 } preferred ? preferred : Choose(leader);
 
-    private Endpoints.Endpoint ChooseAgain(IncrementRoute? route) =>
-        route is null ? Choose() : _endpoints.Choose(among: route.Allows);
-
-    private Endpoints.Endpoint Choose(Endpoints.Endpoint? leader = null)
+    private Endpoints.Endpoint Choose(Endpoints.Endpoint? leader = null, IncrementRoute? route = null)
     {
-        _ = _probe?.MeasureIfDueAsync();
-        return _endpoints.Choose(leader);
+        _ = _resolver?.RefreshIfDue();
+        if (_endpoints.Count > 1)
+            _ = _probe?.MeasureIfDueAsync();
+        return _endpoints.Choose(leader, route);
     }
 
     /// <summary>Sends a GET whose answer does not show that the endpoint works; null without an answer.</summary>
-    private async Task<Answer?> AskQuietlyAsync(string url)
+    private async Task<Answer?> AskQuietlyAsync(Endpoints.Endpoint endpoint, string path)
     {
         using var late = new CancellationTokenSource(Leaders.ShortestInterval, _time);
         try
         {
-            using var response = await _http.GetAsync(new Uri(url), late.Token);
+            using var request = endpoint.CreateRequest(HttpMethod.Get, path);
+            using var response = await _http.SendAsync(request, late.Token);
             return await Answer.ReadAsync(response, late.Token);
         }
         catch (Exception exception)
@@ -338,11 +360,17 @@ internal sealed class Transport : IDisposable
             return answer;
         }
 
-        _endpoints.Failed(endpoint);
+        NoteFailure(endpoint);
         endpoint.IsUntrusted = failure.Code == Failure.UntrustedCertificate;
 
         // Another endpoint may have a good certificate. If none has, waiting does not help.
         return _endpoints.AreAllUntrusted ? answer.With(failure with { IsTemporary = false }) : answer;
+    }
+
+    private void NoteFailure(Endpoints.Endpoint endpoint)
+    {
+        _endpoints.Failed(endpoint);
+        _resolver?.NoteFailure();
     }
 
     /// <remarks>

@@ -9,14 +9,13 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using static GrainDb.Client.Tests.TestCertificates;
 
 namespace GrainDb.Cli.Tests;
 
 /// <summary>The verbs and the client at TLS servers on loopback, whose authority the machine does not know.</summary>
 public sealed class TrustTests : IAsyncDisposable
 {
-    private static readonly DateTimeOffset Now = TimeProvider.System.GetUtcNow();
-
     private readonly TemporaryDirectory _directory = new();
     private readonly List<WebApplication> _servers = [];
     private readonly X509Certificate2 _authority = CreateAuthority("CN=ours");
@@ -171,42 +170,6 @@ public sealed class TrustTests : IAsyncDisposable
 
         await trusting.Keyspace("default").DeleteAsync("a", Token);
         Assert.Equal(1, _requests);
-    }
-
-    private static X509Certificate2 CreateAuthority(string subject)
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(subject, key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
-        return request.CreateSelfSigned(Now.AddDays(-10), Now.AddDays(10));
-    }
-
-    /// <summary>Issues a certificate for a name, or for 127.0.0.1.</summary>
-    private static X509Certificate2 Issue(
-        X509Certificate2 authority,
-        string? name = null,
-        int days = 1,
-        params X509Extension[] extensions
-    )
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var (request, names) = (
-            new CertificateRequest("CN=node", key, HashAlgorithmName.SHA256),
-            new SubjectAlternativeNameBuilder()
-        );
-        if (name is null)
-            names.AddIpAddress(IPAddress.Loopback);
-        else
-            names.AddDnsName(name);
-        foreach (var extension in extensions.Append(names.Build()))
-            request.CertificateExtensions.Add(extension);
-        using var issued = request.Create(
-            authority,
-            Now.AddDays(-2),
-            Now.AddDays(days),
-            RandomNumberGenerator.GetBytes(8)
-        );
-        return issued.CopyWithPrivateKey(key);
     }
 
     private string Save(X509Certificate2 authority)

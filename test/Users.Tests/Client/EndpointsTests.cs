@@ -70,7 +70,7 @@ public sealed class EndpointsTests
     [InlineData(null, null, "http://one", "http://two")]
     public void A_clearly_nearer_endpoint_is_first_while_it_works(double? one, double? two, string first, string second)
     {
-        _endpoints.Rank([one * TimeSpan.FromMilliseconds(1), two * TimeSpan.FromMilliseconds(1)]);
+        _endpoints.Rank(_endpoints.All, [one * TimeSpan.FromMilliseconds(1), two * TimeSpan.FromMilliseconds(1)]);
 
         _endpoints.Failed(Choose(first));
         Choose(second);

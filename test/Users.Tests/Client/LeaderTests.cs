@@ -75,7 +75,7 @@ public sealed class LeaderTests(ClusterFixture fixture)
         var range = 1;
         var leaders = new Leaders(
             endpoints,
-            new(endpoints, url => Task.FromResult<Answer?>(LayoutOf(nodes[url["http://".Length] - 'a'], range)), _time),
+            new(endpoints, (at, _) => Task.FromResult<Answer?>(LayoutOf(nodes[at.Address[^1] - 'a'], range)), _time),
             _time
         );
 

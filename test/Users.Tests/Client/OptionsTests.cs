@@ -19,7 +19,15 @@ public sealed class OptionsTests
     }
 
     [Theory]
+    [InlineData("http://one", false)]
+    [InlineData("http://one;ResolveEndpoints=false", false)]
+    [InlineData("http://one; resolveendpoints = True", true)]
+    public void Endpoints_are_resolved_only_on_request(string text, bool resolves) =>
+        Assert.Equal(resolves, GrainDbClientOptions.Parse(text).ResolveEndpoints);
+
+    [Theory]
     [InlineData("Key=secret")]
+    [InlineData("http://one;ResolveEndpoints=secret")]
     [InlineData("http://one;secret")]
     [InlineData("http://one;Password=secret")]
     [InlineData("http://one,Key=secret")]

@@ -139,7 +139,7 @@ public sealed class TransportTests : IDisposable
         _ = layouts.ReadFromAll("hits");
         Assert.Equal(4, asked);
 
-        Task<Answer?> AskAsync(string url)
+        Task<Answer?> AskAsync(Endpoints.Endpoint endpoint, string path)
         {
             asked++;
             return Task.FromResult<Answer?>(null);
@@ -167,8 +167,23 @@ public sealed class TransportTests : IDisposable
             endpoints.Identify(endpoint, endpoint.Address, region: endpoint.Address[^3..^1]);
         endpoints.Failed(endpoints.All[0]);
 
-        Assert.Same(endpoints.All[3], endpoints.Choose(among: new IncrementRoute(endpoints.All[0], "hits").Allows));
-        Assert.Same(endpoints.All[2], endpoints.Choose(among: new IncrementRoute(endpoints.All[2], "hits").Allows));
+        Assert.Same(endpoints.All[3], endpoints.Choose(route: new(endpoints.All[0], "hits")));
+        Assert.Same(endpoints.All[2], endpoints.Choose(route: new(endpoints.All[2], "hits")));
+    }
+
+    [Fact]
+    public void An_increment_stays_at_a_removed_endpoint_until_another_one_is_known_to_be_in_its_region()
+    {
+        var endpoints = new Endpoints(["http://eu1", "http://eu2"], _time);
+        var (removed, other) = (endpoints.All[0], endpoints.All[1]);
+        var route = new IncrementRoute(removed, "hits");
+        endpoints.Identify(removed, "eu1", "eu");
+        endpoints.Failed(removed);
+        endpoints.Replace([other]);
+
+        Assert.Same(removed, endpoints.Choose(route: route));
+        endpoints.Identify(other, "eu2", "eu");
+        Assert.Same(other, endpoints.Choose(route: route));
     }
 
     [Fact]
