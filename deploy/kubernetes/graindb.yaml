@@ -14,7 +14,19 @@ spec:
     - { name: silo, port: 11111 }
     - { name: cluster, port: 11112 }
 ---
-# For clients. It has only the pods that are ready.
+# For .NET clients with ResolveEndpoints=true. Its name has the address of each pod that is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: graindb-ready
+  labels: { app.kubernetes.io/name: graindb }
+spec:
+  clusterIP: None
+  selector: { app.kubernetes.io/name: graindb, app.kubernetes.io/component: node }
+  ports:
+    - { name: https, port: 8080, targetPort: https }
+---
+# For other clients. It has one address, and passes each connection to a pod that is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -78,7 +90,9 @@ spec:
             - --join=graindb-0.graindb-nodes,graindb-1.graindb-nodes,graindb-2.graindb-nodes
             - --token-file=/etc/graindb/join.token
             - --http=https://0.0.0.0:8080
-            - --allowed-hosts=graindb,graindb.$(NAMESPACE),graindb.$(NAMESPACE).svc,graindb.$(NAMESPACE).svc.$(DOMAIN)
+            # The names of both services for clients. Each node also puts them into its certificate.
+            - "--allowed-hosts=graindb,graindb.$(NAMESPACE),graindb.$(NAMESPACE).svc,graindb.$(NAMESPACE).svc.$(DOMAIN),\
+              graindb-ready,graindb-ready.$(NAMESPACE),graindb-ready.$(NAMESPACE).svc,graindb-ready.$(NAMESPACE).svc.$(DOMAIN)"
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }

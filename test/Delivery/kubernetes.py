@@ -1,5 +1,6 @@
 """The job of init.yaml and the pods of graindb.yaml, in the order of docs/operations/deploy.md."""
 
+import itertools
 import re
 
 import yaml
@@ -23,6 +24,7 @@ class Kubernetes:
         self._objects = objects('graindb.yaml')
         self._set = self._objects['StatefulSet', 'graindb']['spec']
         (self._container,) = self._set['template']['spec']['containers']
+        self._client_services = itertools.cycle(['graindb', 'graindb-ready'])
         self.token_file = engine.volume('graindb-join') / 'join.token'
 
     def _start(self, name, pod, claims=(), names=(), service_links=None):
@@ -80,6 +82,12 @@ class Kubernetes:
             ('Parallel', True),
             (self._set['podManagementPolicy'], self._objects['Service', service]['spec']['publishNotReadyAddresses']),
         )
+        ready = self._objects['Service', 'graindb-ready']['spec']
+        expect(
+            'that graindb-ready is headless, and has only ready pods',
+            ('None', False),
+            (ready['clusterIP'], ready.get('publishNotReadyAddresses', False)),
+        )
         claims = [claim['metadata']['name'] for claim in self._set['volumeClaimTemplates']]
         return [
             self._start(
@@ -106,7 +114,8 @@ class Kubernetes:
             self.await_probe(pod, probe)
 
     def url(self, _):
-        return f'https://graindb.{NAMESPACE}.svc:8080'
+        """The services for clients take turns, so the certificates and --allowed-hosts must have both."""
+        return f'https://{next(self._client_services)}.{NAMESPACE}.svc:8080'
 
     def lose_first_disk(self):
         """And somebody runs the job again."""
