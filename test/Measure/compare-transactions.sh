@@ -16,6 +16,7 @@
 # SIDES (postgres graindb spread): `spread` has a client at each node. With BEFORE, the program of the last release:
 # `before` is that with its client, `old-nodes` with today's client, and `old-client` is its client on today's nodes.
 # `mixed` gives half of the tasks to each client, and prints the old one's rounds too.
+# `one-name` has one name for all nodes, whose connections go to each in turn, and `resolved` adds ResolveEndpoints.
 # Needs Debian's postgresql and openssl. For Linux.
 # Exit codes: 0 done, 2 wrong use, any other: something failed.
 set -euo pipefail
@@ -28,7 +29,7 @@ declare -A work=([delegate]="delegate many" [busy]="delegate few" [named]="named
     [transfer]="transfer many" [contended]="transfer few" [tpcb]="tpcb -"
     [get]="get orders" [scan]="scan orders" [put]="put drafts")
 declare -A servers=([postgres]=postgres [graindb]=graindb [spread]=graindb [mixed]=graindb [old-client]=graindb
-    [before]=before [old-nodes]=before)
+    [before]=before [old-nodes]=before [one-name]=graindb [resolved]=graindb)
 declare -A port=([graindb]=$base [before]=$((base + 10))) asks answers
 read -ra cases <<<"${*:-get scan put delegate busy named tpcb transfer contended lone}"
 read -ra sides <<<"${SIDES:-postgres graindb spread}"
@@ -93,6 +94,8 @@ connection() { # side
     access=";Key=$(cat "$scratch/$name/admin.key");CA=$scratch/$name/ca.pem"
     all=$(urls "${port[$name]}" | sed s/http/https/g)
     [ "$1" != spread ] || all=${all//,/$access|}
+    [[ $1 != one-name && $1 != resolved ]] || all=one-name:$all
+    [ "$1" != resolved ] || access+=";ResolveEndpoints=true"
     echo "$all$access"
 }
 

@@ -8,7 +8,7 @@ namespace GrainDb.Benchmarks.Client;
 /// <param name="connections">Separated by <c>|</c>. Each transaction takes any of them.</param>
 internal sealed class GrainDbBank(string connections) : IBank
 {
-    private readonly GrainDbClient[] _clients = [.. connections.Split('|').Select(each => new GrainDbClient(each))];
+    private readonly GrainDbClient[] _clients = [.. connections.Split('|').Select(Connect)];
     private readonly ConcurrentDictionary<string, Keyspace<long>> _tables = new(StringComparer.Ordinal);
 
     private GrainDbClient Any => _clients[Random.Shared.Next(_clients.Length)];
@@ -81,6 +81,9 @@ internal sealed class GrainDbBank(string connections) : IBank
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static TransactionOptions Claiming(string table, Key source, Key target) =>
         new() { Claim = [new(table, source), new(table, target)] };
+
+    private static GrainDbClient Connect(string connection) =>
+        connection.StartsWith(OneName.Prefix, StringComparison.Ordinal) ? OneName.Connect(connection) : new(connection);
 
     private static Key KeyOf(int row) => $"k{row % 2}{row:0000000}";
 
