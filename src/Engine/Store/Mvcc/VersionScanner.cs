@@ -12,6 +12,9 @@ internal ref struct VersionScanner
     // The most entries of a chain to step over before a search is cheaper.
     private const int MaxSteps = 16;
 
+    // A jump over the rest of a chain in one leaf counts as at most this many steps, so a third leaf means a search.
+    private const int StepsOfJump = MaxSteps / 2;
+
     private readonly VersionSlabs _slabs;
     private readonly VersionTree _tree;
     private readonly ulong _at;
@@ -63,13 +66,17 @@ internal ref struct VersionScanner
                 if (index > 0 ? leaf.ContinuesKey(_slabs, index) : leaf.ContinuesKeyOfPrevious(_slabs))
                 {
                     // The scan begins with the first version of a key, so this is an older version of the same key.
-                    if (++steps > MaxSteps)
+                    if (steps >= MaxSteps)
                         break;
                     if (decided)
                     {
-                        _examined++;
+                        var last = leaf.EndOfChain(_slabs, index) - 1;
+                        var cost = Math.Min(last - index + 1, StepsOfJump);
+                        (index, steps, _examined) = (last, steps + cost, _examined + cost);
                         continue;
                     }
+
+                    steps++;
                 }
                 else
                 {

@@ -46,6 +46,34 @@ public sealed class MvccScanTests
         }
     }
 
+    /// <summary>Keys that differ only after a long middle part have the same prefix in their leaf.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]
+    public void A_scan_finds_every_key_behind_chains_of_any_length(int middleBytes)
+    {
+        const int Keys = 150;
+        var store = new MvccStore();
+        for (var version = 1; version <= Keys; version++)
+        {
+            for (var index = version - 1; index < Keys; index++)
+                store.Apply(KeyOf(index), new((ulong)version), tombstone: false, default, [(byte)version]);
+        }
+
+        foreach (var at in (int[])[Keys, 31, 5, 1])
+        {
+            var rows = StoreComparison.ScanAll(store, KeyOf(1), KeyOf(Keys - 1), (ulong)at, false, false, 40, 1000);
+            var expected = Enumerable.Range(1, Keys - 2).ToList();
+            Assert.Equal(expected.Select(KeyOf), rows.Select(row => row.Key.ToArray()));
+            Assert.Equal(
+                expected.Select(index => Math.Min(index + 1, at)),
+                rows.Select(row => (int)row.Version.Value.Span[0])
+            );
+        }
+
+        byte[] KeyOf(int index) => [(byte)(index / 4), .. new byte[middleBytes], (byte)index];
+    }
+
     [Fact]
     public void A_page_ends_at_its_limit_and_at_its_bytes_and_says_where_to_resume()
     {
