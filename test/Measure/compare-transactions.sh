@@ -5,6 +5,7 @@
 #   dotnet build -c Release && test/Measure/compare-transactions.sh [CASE...]
 #
 # get, scan of 10 000 orders as JSON, each written twelve times; a scan reads 100        put  overwrites such orders
+# query     the 20 of those orders that one customer has, by an index that exists only if this case runs
 # delegate  two gets and two puts over two ranges, among 10 000 accounts; PostgreSQL locks with FOR UPDATE
 # busy      the same among 20 accounts       named  with TransactionOptions.Claim       lone  delegate, with one task
 # transfer  one round trip among 10 000      contended  among 20
@@ -27,11 +28,11 @@ built=bin/${CONFIGURATION:-Release}/net10.0
 base=${BASE_PORT:-28100}
 declare -A work=([delegate]="delegate many" [busy]="delegate few" [named]="named few" [lone]="delegate many"
     [transfer]="transfer many" [contended]="transfer few" [tpcb]="tpcb -"
-    [get]="get orders" [scan]="scan orders" [put]="put drafts")
+    [get]="get orders" [scan]="scan orders" [query]="query orders" [put]="put drafts")
 declare -A servers=([postgres]=postgres [graindb]=graindb [spread]=graindb [mixed]=graindb [old-client]=graindb
     [before]=before [old-nodes]=before [one-name]=graindb [resolved]=graindb)
 declare -A port=([graindb]=$base [before]=$((base + 10))) asks answers
-read -ra cases <<<"${*:-get scan put delegate busy named tpcb transfer contended lone}"
+read -ra cases <<<"${*:-get scan query put delegate busy named tpcb transfer contended lone}"
 read -ra sides <<<"${SIDES:-postgres graindb spread}"
 usage() { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2 && exit 2; }
 for each in "${cases[@]}"; do [ -n "${work[${each%:1}]:-}" ] || usage; done
@@ -158,6 +159,7 @@ for name in "${started[@]}"; do
         graindb) start_nodes graindb "${BINARY:-$repository/src/Silo/$built/graindb}" ;;
     esac
     load "$name" "fill -" 1 0
+    [[ ! ${cases[*]} =~ query ]] || load "$name" "index orders" 1 0
     [ "$name" != postgres ] || sql -c 'VACUUM ANALYZE'
 done >/dev/null
 for ((warm = SECONDS + ${WARM:-120}; SECONDS < warm; )); do

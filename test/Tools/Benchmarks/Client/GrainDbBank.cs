@@ -75,6 +75,17 @@ internal sealed class GrainDbBank(string connections) : IBank
         return [.. page.Items.Select(entry => entry.Value)];
     }
 
+    public Task IndexOrdersAsync(string table) =>
+        Any.Keyspace<Order>(table).CreateIndexAsync("by-customer", prefix: default, [order => order.Customer]);
+
+    public async Task<IReadOnlyList<Order>> QueryAsync(string table, string customer, int count)
+    {
+        var page = await Any.Keyspace<Order>(table).Query().Where(order => order.Customer == customer).PageAsync(count);
+        return page.Index is null
+            ? throw new InvalidOperationException("the query did not use its index")
+            : [.. page.Items.Select(entry => entry.Value)];
+    }
+
     public void Dispose() => Array.ForEach(_clients, client => client.Dispose());
 
     /// <summary>Apart, so that the other loads also run on the client of 0.4.0.</summary>

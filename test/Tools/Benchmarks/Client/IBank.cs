@@ -25,4 +25,10 @@ internal interface IBank : IDisposable
     Task<Order> GetAsync(string table, int number);
 
     Task<IReadOnlyList<Order>> ScanAsync(string table, int first, int count);
+
+    /// <summary>Indexes the orders by their customer, and waits until the index can serve.</summary>
+    Task IndexOrdersAsync(string table);
+
+    /// <summary>Finds the first orders of a customer by that index, in the order of their keys.</summary>
+    Task<IReadOnlyList<Order>> QueryAsync(string table, string customer, int count);
 }

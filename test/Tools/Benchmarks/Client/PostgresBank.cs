@@ -78,17 +78,23 @@ internal sealed class PostgresBank(string connection) : IBank
         );
 
     public async Task<Order> GetAsync(string table, int number) =>
-        (await SelectAsync($"SELECT v FROM {table} WHERE k = $1", number))[0];
+        (await SelectAsync($"SELECT v FROM {table} WHERE k = $1", Order.KeyOf(number)))[0];
 
     public async Task<IReadOnlyList<Order>> ScanAsync(string table, int first, int count) =>
-        await SelectAsync($"SELECT v, k FROM {table} WHERE k >= $1 ORDER BY k LIMIT {count}", first);
+        await SelectAsync($"SELECT v, k FROM {table} WHERE k >= $1 ORDER BY k LIMIT {count}", Order.KeyOf(first));
+
+    public Task IndexOrdersAsync(string table) =>
+        RunAsync(Statement($"CREATE INDEX ON {table} ((v ->> 'Customer'), k)"));
+
+    public async Task<IReadOnlyList<Order>> QueryAsync(string table, string customer, int count) =>
+        await SelectAsync($"SELECT v, k FROM {table} WHERE v ->> 'Customer' = $1 ORDER BY k LIMIT {count}", customer);
 
     public void Dispose() => _source.Dispose();
 
-    private async Task<List<Order>> SelectAsync(string sql, int number)
+    private async Task<List<Order>> SelectAsync(string sql, string parameter)
     {
         await using var command = _source.CreateCommand(sql);
-        command.Parameters.Add(new NpgsqlParameter<string> { TypedValue = Order.KeyOf(number) });
+        command.Parameters.Add(new NpgsqlParameter<string> { TypedValue = parameter });
         await using var rows = await command.ExecuteReaderAsync();
         var orders = new List<Order>();
         while (await rows.ReadAsync())

@@ -3,15 +3,16 @@ using System.Diagnostics;
 namespace GrainDb.Benchmarks.Client;
 
 /// <summary>
-/// Transactions, gets, puts and scans through the .NET clients of GrainDb and PostgreSQL. Each line of the input asks
-/// for a round: client, connection string, work, table, tasks, seconds, and whether it has the table alone. A failed
-/// call, a wrong order or a wrong balance ends the program.
+/// Transactions, gets, puts, scans and queries through the .NET clients of GrainDb and PostgreSQL. Each line of the
+/// input asks for a round: client, connection string, work, table, tasks, seconds, and whether it has the table alone.
+/// A failed call, a wrong order or a wrong balance ends the program.
 /// </summary>
 internal static class TransactionLoads
 {
     private const int Orders = 10_000;
     private const int VersionsOfOrder = 12;
     private const int OrdersOfScan = 100;
+    private const int OrdersOfQuery = Orders / Order.Customers;
 
     private static readonly Dictionary<string, int> Rows = new(StringComparer.Ordinal)
     {
@@ -39,6 +40,8 @@ internal static class TransactionLoads
                 work switch
                 {
                     "fill" => await FillAsync(bank),
+                    "index" => await IndexAsync(bank, table),
+                    "query" => await MeasureAsync(() => QueryAsync(bank, table), many, lasting),
                     "get" or "put" or "scan" => await MeasureAsync(() => CallAsync(bank, work, table), many, lasting),
                     _ => await RoundAsync(bank, work, table, many, lasting, isAlone: use == "alone"),
                 }
@@ -63,6 +66,21 @@ internal static class TransactionLoads
             (i, _) => new(bank.PutAsync("orders", Order.Of(i % Orders)))
         );
         return "filled";
+    }
+
+    private static async Task<string> IndexAsync(IBank bank, string table)
+    {
+        await bank.IndexOrdersAsync(table);
+        return "indexed";
+    }
+
+    private static async Task<int> QueryAsync(IBank bank, string table)
+    {
+        var first = Random.Shared.Next(Order.Customers);
+        var found = await bank.QueryAsync(table, Order.CustomerOf(first), OrdersOfQuery);
+        if (found.Count != OrdersOfQuery || found[^1].Number != first + Orders - Order.Customers)
+            throw new InvalidOperationException($"the query of {Order.CustomerOf(first)} gave other orders");
+        return 1;
     }
 
     private static async Task<int> CallAsync(IBank bank, string work, string table)
