@@ -1,5 +1,6 @@
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Requests;
+using GrainDb.Shared.Rows;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -161,15 +162,27 @@ internal static class KeyRouteDocs
                 ScanQueries.CursorParameter,
                 "The cursor of the previous page. The rest of the query must be the same, except for limit."
             )
-            .WithHeader("Accept", "application/x-ndjson: one item per line, the cursor in GrainDb-Cursor.")
+            .WithHeader(
+                "Accept",
+                "application/x-ndjson: one item per line, the cursor in GrainDb-Cursor. "
+                    + $"{RowFormat.MediaType}: lengths and stored bytes."
+            )
             .WithAnswer(StatusCodes.Status200OK, "A page.", typeof(ScanPage))
             .WithVariant(
                 $"Accept: {ScanAnswers.NdJson}",
                 "One row per line.",
                 new ContentDoc(ScanAnswers.NdJson, typeof(ScanRow))
             )
+            .WithRowsVariant()
             .WithVariant(KeyRequest.Key64Parameter, "The value of that key.", StoredValue)
             .WithResponseHeader(KeyHeaders.Cursor, "With ndjson: the cursor for the next page.");
+
+    public static IEndpointConventionBuilder WithRowsVariant(this IEndpointConventionBuilder builder) =>
+        builder.WithVariant(
+            $"Accept: {RowFormat.MediaType}",
+            "The page as a binary frame, which docs/formats/rows.md describes.",
+            new ContentDoc(RowFormat.MediaType)
+        );
 
     public static IEndpointConventionBuilder WithReadConditions(this IEndpointConventionBuilder builder) =>
         builder

@@ -1,20 +1,46 @@
 using System.Text.Json;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Shared.Rows;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
 
 namespace GrainDb.Api.Keys;
 
-/// <summary>Writes a page of a scan as one JSON object or as ndjson, inside and outside transactions.</summary>
+/// <summary>Writes a page of a scan in the form that its request accepts, inside and outside transactions.</summary>
 internal static class ScanAnswers
 {
     public const string NdJson = "application/x-ndjson";
 
     public static Task WriteAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly, bool exact) =>
-        WantsNdJson(context.Request)
-            ? WriteLinesAsync(context, result, cursor, keysOnly, exact)
-            : WriteObjectAsync(context, result, cursor, keysOnly, exact);
+        FormOf(context.Request) switch
+        {
+            PageForm.Rows => RowAnswers.WriteAsync(context, result.Items, keysOnly, json =>
+                WriteMembers(json, result, cursor)
+            ),
+            PageForm.Lines => WriteLinesAsync(context, result, cursor, keysOnly, exact),
+            _ => WriteObjectAsync(context, result, cursor, keysOnly, exact),
+        };
+
+    /// <summary>
+    /// Returns the form that <c>Accept</c> names with the highest quality. Among equals, rows come before ndjson, and
+    /// that before JSON. A range such as <c>*/*</c> names none of them, and so gets JSON.
+    /// </summary>
+    public static PageForm FormOf(HttpRequest request)
+    {
+        if (!MediaTypeHeaderValue.TryParseList(request.Headers.Accept, out var accepted))
+            return PageForm.Json;
+        var (rows, lines, json) = (QualityOf(RowFormat.MediaType), QualityOf(NdJson), QualityOf(MediaType.Json));
+        if (rows > 0 && rows >= Math.Max(lines, json))
+            return PageForm.Rows;
+        return lines > 0 && lines >= json ? PageForm.Lines : PageForm.Json;
+
+        double QualityOf(string mediaType) =>
+            accepted.FirstOrDefault(range => range.MediaType.Equals(mediaType, StringComparison.OrdinalIgnoreCase))
+                is { } range
+                ? range.Quality ?? 1
+                : 0;
+    }
 
     public static async ValueTask WriteItemsAsync(PacedJsonWriter writer, ScanResult result, bool keysOnly, bool exact)
     {
@@ -44,18 +70,11 @@ internal static class ScanAnswers
         writer.WriteEndObject();
     }
 
-    /// <summary>Whether <c>Accept</c> names ndjson, with at least the quality of JSON.</summary>
-    private static bool WantsNdJson(HttpRequest request)
+    private static void WriteMembers(Utf8JsonWriter json, ScanResult result, string? cursor)
     {
-        if (!MediaTypeHeaderValue.TryParseList(request.Headers.Accept, out var accepted))
-            return false;
-        double QualityOf(string mediaType) =>
-            accepted.FirstOrDefault(range => range.MediaType.Equals(mediaType, StringComparison.OrdinalIgnoreCase))
-                is { } range
-                ? range.Quality ?? 1
-                : 0;
-        var quality = QualityOf(NdJson);
-        return quality > 0 && quality >= QualityOf("application/json");
+        if (cursor is not null)
+            json.WriteString("cursor"u8, cursor);
+        JsonValues.WriteTimestamp(json, "readTimestamp"u8, result.ReadTimestamp);
     }
 
     private static async Task WriteObjectAsync(
@@ -70,9 +89,7 @@ internal static class ScanAnswers
         await using var writer = new PacedJsonWriter(context);
         writer.Json.WriteStartObject();
         await WriteItemsAsync(writer, result, keysOnly, exact);
-        if (cursor is not null)
-            writer.Json.WriteString("cursor"u8, cursor);
-        writer.Json.WriteString("readTimestamp"u8, result.ReadTimestamp.ToString());
+        WriteMembers(writer.Json, result, cursor);
         writer.Json.WriteEndObject();
         await writer.FlushAsync();
     }

@@ -6,6 +6,7 @@ using GrainDb.Api.Requests;
 using GrainDb.Api.Telemetry;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Queries;
+using GrainDb.Shared.Rows;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -29,7 +30,9 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
             .WithJsonBody(typeof(QueryBody), required: false)
             .WithExactValues()
             .WithReadParameters()
+            .WithHeader("Accept", $"{RowFormat.MediaType}: lengths and stored bytes. A count is always JSON.")
             .WithAnswer(StatusCodes.Status200OK, "A page.", typeof(QueryPage))
+            .WithRowsVariant()
             .WithResponseHeader(KeyHeaders.ReadTimestamp, "The snapshot that was read.")
             .WithResponseHeader(KeyHeaders.StalenessMs, "The most that the snapshot is behind the present.")
             .WithResponseHeader(KeyHeaders.ServedBy, "The last replica that a scan read; absent with an index.")
@@ -105,6 +108,12 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
             page.ServedBy,
             request.Session
         );
+        if (!query.CountOnly && ScanAnswers.FormOf(context.Request) == PageForm.Rows)
+        {
+            await RowAnswers.WriteAsync(context, page.Items, query.KeysOnly, WriteMembers);
+            return null;
+        }
+
         context.Response.ContentType = MediaType.Json;
         await using var writer = new PacedJsonWriter(context);
         writer.Json.WriteStartObject();
@@ -112,16 +121,21 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
             WriteTotals(writer.Json, query, result);
         else
             await ScanAnswers.WriteItemsAsync(writer, page, query.KeysOnly, exact);
-        JsonValues.WriteTimestamp(writer.Json, "readTimestamp"u8, page.ReadTimestamp);
-        if (QueryCursor.Format(next, query) is { } cursor)
-            writer.Json.WriteString("cursor"u8, SealedCursor.Seal(caller, cursor));
-        if (index is not null)
-            writer.Json.WriteString("index"u8, index);
-        writer.Json.WriteNumber("examined"u8, page.Figures.Examined);
-        if (page.Figures.PassedOver > 0)
-            writer.Json.WriteNumber("passedOver"u8, page.Figures.PassedOver);
+        WriteMembers(writer.Json);
         writer.Json.WriteEndObject();
         await writer.FlushAsync();
         return null;
+
+        void WriteMembers(Utf8JsonWriter json)
+        {
+            JsonValues.WriteTimestamp(json, "readTimestamp"u8, page.ReadTimestamp);
+            if (QueryCursor.Format(next, query) is { } cursor)
+                json.WriteString("cursor"u8, SealedCursor.Seal(caller, cursor));
+            if (index is not null)
+                json.WriteString("index"u8, index);
+            json.WriteNumber("examined"u8, page.Figures.Examined);
+            if (page.Figures.PassedOver > 0)
+                json.WriteNumber("passedOver"u8, page.Figures.PassedOver);
+        }
     }
 }

@@ -52,10 +52,7 @@ internal sealed class PacedJsonWriter : IAsyncDisposable
     private async ValueTask SendAsync()
     {
         Json.Flush();
-        var sent = await _context.Response.BodyWriter.WriteAsync(_buffer.Written, _context.RequestAborted);
-        await SocketThreadMiddleware.LeaveAsync(); // the socket ends the wait for a slow reader
+        await ResponseBody.SendAsync(_context, _buffer.Written);
         _buffer.Clear();
-        if (sent.IsCompleted)
-            throw new OperationCanceledException(_context.RequestAborted);
     }
 }
