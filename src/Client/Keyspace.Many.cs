@@ -105,8 +105,10 @@ public sealed partial class Keyspace<T>
         var query = range.ToQuery(limit) + (Format.IsExact ? "&exact=true" : "");
         if (range.LeavesSnapshot && !string.IsNullOrEmpty(cursor))
             query += "&snapshot=false";
-        var page = await ReadPageAsync(query, cursor, cancellationToken);
-        return new([.. page.Items.Select(row => row.ToEntry(row.ReadKey(), Format))], page.Cursor, page.ReadTimestamp);
+        // The position in a cursor is hidden from the client, so every page goes where the first one did.
+        var answer = await AskForPageAsync(query, cursor, range.FirstBound, range.IsDescending, cancellationToken);
+        var page = answer.Read(WireJson.Default.ScanPage);
+        return new([.. answer.ReadEntries(page.Items, Format)], page.Cursor, page.ReadTimestamp);
     }
 
     /// <summary>Reads keys in their order, without their values, from one snapshot.</summary>
@@ -118,12 +120,18 @@ public sealed partial class Keyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(range);
-        string? cursor = null;
+        var query = $"{range.ToQuery(KeysPerPage)}&keysOnly=true";
+        var (cursor, position) = (default(string), range.FirstBound);
         do
         {
-            var page = await ReadPageAsync($"{range.ToQuery(KeysPerPage)}&keysOnly=true", cursor, cancellationToken);
-            foreach (var row in page.Items)
-                yield return row.ReadKey();
+            var answer = await AskForPageAsync(query, cursor, position, range.IsDescending, cancellationToken);
+            var page = answer.Read(WireJson.Default.ScanPage);
+            foreach (var key in answer.ReadKeys(page.Items))
+            {
+                position = key;
+                yield return key;
+            }
+
             cursor = page.Cursor;
         } while (cursor is not null);
     }
@@ -159,7 +167,7 @@ public sealed partial class Keyspace<T>
         var (count, cursor) = (0L, default(string));
         do
         {
-            var call = Read(Call.WithCursor(path, cursor)).Named("count", Name);
+            var call = Read(Call.WithCursor(path, cursor)).Named("count", Name).ScanningFrom(LeaderOfRead(range.Start));
             var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.CountPage);
             (count, cursor) = (count + page.Count, page.Cursor);
         } while (cursor is not null);
@@ -196,9 +204,15 @@ public sealed partial class Keyspace<T>
         return deleted;
     }
 
-    private async Task<ScanPage> ReadPageAsync(string query, string? cursor, CancellationToken cancellationToken)
+    private Task<Answer> AskForPageAsync(
+        string query,
+        string? cursor,
+        Key position,
+        bool isDescending,
+        CancellationToken cancellationToken
+    )
     {
-        var call = Read(Call.WithCursor($"/v1/kv/{UrlPath.Segment(Name)}{query}", cursor)).Named("scan", Name);
-        return (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.ScanPage);
+        var path = Call.WithCursor($"/v1/kv/{UrlPath.Segment(Name)}{query}", cursor);
+        return _transport.SendAsync(ScanFrom(position, isDescending, path).AcceptingRows(), cancellationToken);
     }
 }

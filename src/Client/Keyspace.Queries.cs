@@ -41,36 +41,29 @@ public sealed partial class Keyspace<T>
             )
         ).Require();
 
-    internal async Task<FoundPage<TItem>> QueryAsync<TItem>(
+    /// <summary>Reads a page of a query as entries.</summary>
+    /// <param name="body">The query as JSON.</param>
+    /// <param name="prefix">That of the query, whose leader gets the request.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    internal async Task<FoundPage<Entry<T>>> QueryAsync(byte[] body, Key prefix, CancellationToken cancellationToken)
+    {
+        var call = QueryCall(body, prefix).Exact(Format.IsExact).AcceptingRows();
+        var answer = await _transport.SendAsync(call, cancellationToken);
+        var page = answer.Read(WireJson.Default.QueryPage);
+        return ToFoundPage<Entry<T>>(page, [.. answer.ReadEntries(page.Items ?? [], Format)]);
+    }
+
+    /// <summary>The same with the rows of JSON, which can lack their values, and have each on one line.</summary>
+    internal async Task<FoundPage<TItem>> QueryJsonAsync<TItem>(
         byte[] body,
+        Key prefix,
         Converter<RowDocument, TItem> convert,
-        bool isExact,
         CancellationToken cancellationToken
     )
     {
-        var answer = await _transport.SendAsync(
-            Call.Harmless(HttpMethod.Post, $"/v1/query/{UrlPath.Segment(Name)}", body, "application/json", _session)
-                .With("GrainDb-Consistency", _level.Header)
-                .Exact(isExact)
-                .Named("query", Name),
-            cancellationToken
-        );
+        var answer = await _transport.SendAsync(QueryCall(body, prefix), cancellationToken);
         var page = answer.Read(WireJson.Default.QueryPage);
-        return new(page.Items?.ConvertAll(convert) ?? [], page.Count, page.Cursor, page.ReadTimestamp)
-        {
-            Index = page.Index,
-            Examined = page.Examined,
-            PassedOver = page.PassedOver,
-            Groups = page.Sum is { } sum
-                ? [new("null", page.Count, sum, page.Skipped)]
-                : page.Groups?.ConvertAll(each => new FoundGroup(
-                    each.Value.GetRawText(),
-                    each.Count,
-                    each.Sum,
-                    each.Skipped
-                ))
-                    ?? [],
-        };
+        return ToFoundPage(page, page.Items?.ConvertAll(convert) ?? []);
     }
 
     internal async Task BuildIndexAsync(string name, byte[] definition, CancellationToken cancellationToken)
@@ -92,16 +85,34 @@ public sealed partial class Keyspace<T>
             ? throw new ArgumentException("The name of an index must begin with a letter.", nameof(name))
             : $"/v1/keyspaces/{UrlPath.Segment(Name)}/indexes/{UrlPath.Segment(name)}";
 
+    private static FoundPage<TItem> ToFoundPage<TItem>(QueryPage page, List<TItem> items) =>
+        new(items, page.Count, page.Cursor, page.ReadTimestamp)
+        {
+            Index = page.Index,
+            Examined = page.Examined,
+            PassedOver = page.PassedOver,
+            Groups = page.Sum is { } sum
+                ? [new("null", page.Count, sum, page.Skipped)]
+                : page.Groups?.ConvertAll(each => new FoundGroup(
+                    each.Value.GetRawText(),
+                    each.Count,
+                    each.Sum,
+                    each.Skipped
+                ))
+                    ?? [],
+        };
+
+    private Call QueryCall(byte[] body, Key prefix) =>
+        Call.Harmless(HttpMethod.Post, $"/v1/query/{UrlPath.Segment(Name)}", body, "application/json", _session)
+            .With("GrainDb-Consistency", _level.Header)
+            .Named("query", Name)
+            .ScanningFrom(LeaderOfRead(prefix));
+
     private async Task<FoundPage<Entry<T>>> ReadMatchesAsync(QueryText text, CancellationToken cancellationToken)
     {
         try
         {
-            return await QueryAsync(
-                text.ToBody(),
-                row => row.ToEntry(row.ReadKey(), Format),
-                Format.IsExact,
-                cancellationToken
-            );
+            return await QueryAsync(text.ToBody(), new(text.Prefix), cancellationToken);
         }
         catch (GrainDbException refusal)
             when (RefusalText.Rewrite(refusal.Code, refusal.Detail, text, Format.Shape) is { } detail)

@@ -288,7 +288,9 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// <summary>Reads keys in their order. All pages show one snapshot.</summary>
     /// <param name="range">Which keys; all of them by default.</param>
     public Scan<T> ScanAsync(KeyRange? range = null) =>
-        new(_transport, Format, $"/v1/kv/{UrlPath.Segment(Name)}", range, path => Read(path).Named("scan", Name));
+        new(_transport, Format, $"/v1/kv/{UrlPath.Segment(Name)}", range, (path, position) =>
+            ScanFrom(position, range?.IsDescending == true, path)
+        );
 
     /// <summary>Reads the versions of a key that are still stored, the newest first.</summary>
     /// <param name="key">The key.</param>
@@ -378,6 +380,9 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
 
     private Call Read(string path) =>
         Call.Harmless(HttpMethod.Get, path, session: _session).With("GrainDb-Consistency", _level.Header);
+
+    private Call ScanFrom(Key position, bool isDescending, string path) =>
+        Read(path).Named("scan", Name).ScanningFrom(LeaderOfRead(position), isDescending);
 
     internal Entry<T>? ReadEntry(Key key, Answer answer)
     {

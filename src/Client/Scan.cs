@@ -14,18 +14,20 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
     private readonly Transport _transport;
     private readonly ValueFormat<T> _format;
     private readonly string _path;
-    private readonly Func<string, Call> _ask;
+    private readonly KeyRange _range;
+    private readonly Func<string, Key, Call> _ask;
 
     /// <param name="transport">Where to ask.</param>
     /// <param name="format">Of the values.</param>
     /// <param name="path">Path of the keyspace.</param>
     /// <param name="range">Null for all keys.</param>
-    /// <param name="ask">Makes the request for a page from its path.</param>
-    internal Scan(Transport transport, ValueFormat<T> format, string path, KeyRange? range, Func<string, Call> ask)
+    /// <param name="ask">Makes the request for a page from its path, and the key at which the page begins.</param>
+    internal Scan(Transport transport, ValueFormat<T> format, string path, KeyRange? range, Func<string, Key, Call> ask)
     {
         _transport = transport;
         _format = format;
-        _path = path + (range ?? KeyRange.All).ToQuery(PageSize) + (format.IsExact ? "&exact=true" : "");
+        _range = range ?? KeyRange.All;
+        _path = path + _range.ToQuery(PageSize) + (format.IsExact ? "&exact=true" : "");
         _ask = ask;
     }
 
@@ -50,16 +52,19 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
     /// <inheritdoc/>
     public async IAsyncEnumerator<Entry<T>> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
-        string? cursor = null;
+        var (cursor, position) = (default(string), _range.FirstBound);
         do
         {
-            var call = _ask(cursor is null ? _path : $"{_path}&cursor={cursor}");
-            var page = (
-                await InOrder(async () => (await _transport.SendAsync(call, cancellationToken)).Require())
-            ).Read(WireJson.Default.ScanPage);
+            var call = _ask(cursor is null ? _path : $"{_path}&cursor={cursor}", position).AcceptingRows();
+            var answer = await InOrder(async () => (await _transport.SendAsync(call, cancellationToken)).Require());
+            var page = answer.Read(WireJson.Default.ScanPage);
             ReadTimestamp = page.ReadTimestamp;
-            foreach (var row in page.Items)
-                yield return row.ToEntry(row.ReadKey(), _format);
+            foreach (var entry in answer.ReadEntries(page.Items, _format))
+            {
+                position = entry.Key;
+                yield return entry;
+            }
+
             cursor = page.Cursor;
         } while (cursor is not null);
     }

@@ -75,7 +75,7 @@ public sealed class Transaction
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
         _attempts.NoteScan(keyspace.Name);
-        return new(_transport, keyspace.Format, $"{_link.Path}/kv/{UrlPath.Segment(keyspace.Name)}", range, path =>
+        return new(_transport, keyspace.Format, $"{_link.Path}/kv/{UrlPath.Segment(keyspace.Name)}", range, (path, _) =>
             _link.Ask(HttpMethod.Get, path).Named("scan", keyspace.Name)
         )
         {

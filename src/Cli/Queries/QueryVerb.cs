@@ -83,7 +83,7 @@ internal sealed class QueryVerb : KeyspaceVerb
 
         Task<FoundPage<Row>> ReadAsync(QueryText asked, CancellationToken token) =>
             Keyspace(context)
-                .QueryAsync(asked.ToBody(), row => RowScan.ToRow(row, asked.KeysOnly), isExact: false, token);
+                .QueryJsonAsync(asked.ToBody(), new(asked.Prefix), row => RowScan.ToRow(row, asked.KeysOnly), token);
     }
 
     private static void PrintGroups(Output output, QueryText text, IReadOnlyCollection<FoundGroup> groups)

@@ -4,7 +4,9 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Client.Wire;
 using GrainDb.Shared.Bundles;
+using GrainDb.Shared.Rows;
 
 namespace GrainDb.Client.Http;
 
@@ -13,6 +15,7 @@ internal sealed class Answer
 {
     private readonly HttpResponseHeaders? _headers;
     private readonly BundlePart _part;
+    private RowFrame? _rows;
 
     public Answer(HttpResponseMessage response, ReadOnlyMemory<byte> body, Failure? failure)
     {
@@ -95,16 +98,46 @@ internal sealed class Answer
         return copy;
     }
 
+    /// <summary>
+    /// Checks the answer to a call that accepts rows. A frame that is damaged or cut off counts as no answer, so the
+    /// call is repeated as after a broken connection. Other calls must not do this, because a stored value can have any
+    /// media type.
+    /// </summary>
+    public Answer OpenRows(Endpoints.Endpoint from)
+    {
+        if (Failure is not null || !MediaType.StartsWith(RowFormat.MediaType, StringComparison.OrdinalIgnoreCase))
+            return this;
+        try
+        {
+            _rows = RowFrame.Open(Body);
+            return this;
+        }
+        catch (InvalidDataException damage)
+        {
+            return new(Failure.Unanswered($"A page from {from} is damaged or cut off. {damage.Message}"));
+        }
+    }
+
     /// <exception cref="GrainDbException">The request failed.</exception>
     public Answer Require() => Failure is null ? this : throw new GrainDbException(Failure);
 
-    /// <summary>Parses the body of a success.</summary>
+    /// <summary>Parses the body of a success. Of a frame of rows it parses all but the rows.</summary>
     /// <exception cref="GrainDbException">The request failed.</exception>
     public T Read<T>(JsonTypeInfo<T> type)
         where T : class
     {
-        return JsonSerializer.Deserialize(Require().Body.Span, type)!;
+        return JsonSerializer.Deserialize((Require()._rows?.Members ?? Body).Span, type)!;
     }
+
+    /// <summary>Reads the entries of a page, in whichever form they came.</summary>
+    /// <param name="items">Those of the page that <see cref="Read"/> has returned.</param>
+    /// <param name="format">Of the values.</param>
+    public IEnumerable<Entry<T>> ReadEntries<T>(List<RowDocument> items, ValueFormat<T> format) =>
+        _rows?.ReadEntries(format) ?? items.Select(row => row.ToEntry(row.ReadKey(), format));
+
+    /// <summary>The same as <see cref="ReadEntries"/> for a page without values.</summary>
+    public IEnumerable<Key> ReadKeys(List<RowDocument> items) =>
+        _rows?.ReadKeys() ?? items.Select(row => row.ReadKey());
 
     /// <summary>
     /// Returns a header as it came. Parsing it would cost time, and change how a stored media type is spelled.

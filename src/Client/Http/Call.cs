@@ -1,5 +1,6 @@
 using System.Buffers;
 using GrainDb.Shared.Bundles;
+using GrainDb.Shared.Rows;
 
 namespace GrainDb.Client.Http;
 
@@ -40,6 +41,12 @@ internal sealed class Call
 
     /// <summary>The key whose leader answers it best; null if any node does.</summary>
     public QualifiedKey? LeaderOf { get; private set; }
+
+    /// <summary>Whether <see cref="LeaderOf"/> is its only key, or where it begins to read many.</summary>
+    public KeyRole KeyRole { get; private set; }
+
+    /// <summary>Whether it has asked for its page as a <see cref="Wire.RowFrame"/>.</summary>
+    public bool AcceptsRows { get; private set; }
 
     /// <summary>Whether it may share a request with other calls.</summary>
     public bool MayShare { get; set; }
@@ -179,6 +186,22 @@ internal sealed class Call
     {
         (IsIncrement, LeaderOf) = (true, counter);
         return this;
+    }
+
+    /// <summary>Marks a scan, a count or a query. The leader of its first key answers it best.</summary>
+    /// <param name="bound">Where it begins; null if any node does.</param>
+    /// <param name="isDescending">Whether it reads the keys below that bound.</param>
+    public Call ScanningFrom(QualifiedKey? bound, bool isDescending = false)
+    {
+        (LeaderOf, KeyRole) = (bound, isDescending ? KeyRole.ScanEnd : KeyRole.ScanStart);
+        return this;
+    }
+
+    /// <summary>Asks for a page as lengths and stored bytes. Nodes before 0.6.0 answer with JSON.</summary>
+    public Call AcceptingRows()
+    {
+        AcceptsRows = true;
+        return With("Accept", $"{RowFormat.MediaType}, application/json;q=0.9");
     }
 
     public Call At(EventualLevel? level) =>

@@ -15,7 +15,7 @@ internal sealed class KnownRange(long id, byte[] start, Endpoints.Endpoint? firs
     /// <summary>Whether another range has answered for its keys, or its leader's endpoint has failed.</summary>
     public bool IsDoubtful => _last is { IsDoubtful: true } or { Leader.Rest.Ticks: > 0 };
 
-    public void Learn(Answer answer)
+    public void Learn(Answer answer, KeyRole role = KeyRole.Single)
     {
         if (answer.Header("GrainDb-Served-By") is not { } servedBy || servedBy == _last.ServedBy)
             return;
@@ -24,7 +24,9 @@ internal sealed class KnownRange(long id, byte[] start, Endpoints.Endpoint? firs
             return;
         if (!fields.Contains($"range={id}"))
         {
-            _last = _last with { IsDoubtful = true };
+            // The answer to a scan names the last range that it has read, which says nothing against the first one.
+            if (role == KeyRole.Single)
+                _last = _last with { IsDoubtful = true };
             return;
         }
         var leader = endpoints.All.FirstOrDefault(endpoint =>

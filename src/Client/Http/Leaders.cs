@@ -31,7 +31,8 @@ internal sealed class Leaders(Endpoints endpoints, LayoutReader reader, TimeProv
     /// <param name="needsRegions">
     /// Whether the first read must not wait for more calls, because a dead endpoint cannot tell its region.
     /// </param>
-    public KnownRange? Find(QualifiedKey key, bool needsRegions = false)
+    /// <param name="role">For a scan, the result is the range in which it begins.</param>
+    public KnownRange? Find(QualifiedKey key, bool needsRegions = false, KeyRole role = KeyRole.Single)
     {
         if (!_layouts.TryGetValue(key.Keyspace, out var layout))
         {
@@ -39,7 +40,7 @@ internal sealed class Leaders(Endpoints endpoints, LayoutReader reader, TimeProv
                 _layouts.Clear();
             layout = _layouts.GetOrAdd(key.Keyspace, new Layout());
         }
-        var range = layout.Find(key.Key.Bytes.Span);
+        var range = layout.Find(key.Key.Bytes.Span, role);
         // A read also shows whether an endpoint that failed is back, and which node answers at a new one.
         var isMiss =
             range is not { IsDoubtful: false }
@@ -112,17 +113,22 @@ internal sealed class Leaders(Endpoints endpoints, LayoutReader reader, TimeProv
             }
         }
 
-        public KnownRange? Find(scoped ReadOnlySpan<byte> key)
+        public KnownRange? Find(scoped ReadOnlySpan<byte> key, KeyRole role)
         {
+            var ranges = Ranges;
+            // A scan of a hashed keyspace goes through all ranges in their order, whatever its bounds are.
+            if (role == KeyRole.ScanStart && IsHashed)
+                return ranges.FirstOrDefault();
+            if (role == KeyRole.ScanEnd && (IsHashed || key.IsEmpty))
+                return ranges.LastOrDefault();
             Span<byte> hash = stackalloc byte[sizeof(ulong)];
             var position = IsHashed ? hash[..XxHash3.Hash(key, hash)] : key;
-            var ranges = Ranges;
             var (low, high) = (-1, ranges.Length - 1);
             while (low < high)
             {
                 var middle = (low + high + 1) / 2;
-                (low, high) =
-                    position.SequenceCompareTo(ranges[middle].Start) >= 0 ? (middle, high) : (low, middle - 1);
+                var order = position.SequenceCompareTo(ranges[middle].Start);
+                (low, high) = order > 0 || (order == 0 && role != KeyRole.ScanEnd) ? (middle, high) : (low, middle - 1);
             }
             return low < 0 ? null : ranges[low];
         }

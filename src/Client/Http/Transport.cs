@@ -113,7 +113,7 @@ internal sealed class Transport : IDisposable
         var left = Timeout;
         if (_resolver is not null)
             left = await WaitForAddressesAsync(left, cancellationToken);
-        var range = call.LeaderOf is { } key ? Leaders?.Find(key, needsRegions: call.IsIncrement) : null;
+        var range = call.LeaderOf is { } key ? Leaders?.Find(key, call.IsIncrement, call.KeyRole) : null;
         IncrementRoute? route = null;
         Failure? reason = null;
         for (var attempts = 1; ; attempts++)
@@ -138,7 +138,7 @@ internal sealed class Transport : IDisposable
             );
             if (sent is not null)
                 _clock.Learn(answer, sent.Value);
-            range?.Learn(answer);
+            range?.Learn(answer, call.KeyRole);
             if (answer.Failure is not { } failure)
                 return answer;
             if (call.IsOptional || !RetryRules.MayRepeat(failure, call.IsInTransaction))
@@ -240,6 +240,8 @@ internal sealed class Transport : IDisposable
                     ending.Token
                 );
                 answer = await Answer.ReadAsync(response, ending.Token);
+                if (call.AcceptsRows)
+                    answer = answer.OpenRows(endpoint);
             }
             answer = Note(endpoint, answer);
             call.Session?.Advance(answer);

@@ -27,7 +27,7 @@ internal sealed record KeyspaceList(List<ListedKeyspace> Keyspaces);
 /// <summary>One of all keyspaces.</summary>
 internal sealed record ListedKeyspace(string Name, string? Conflict, bool System);
 
-/// <summary>A page of a scan.</summary>
+/// <summary>A page of a scan. It has no items if it is part of a <see cref="RowFrame"/>.</summary>
 internal sealed record ScanPage(List<RowDocument> Items, string? Cursor, string ReadTimestamp);
 
 /// <summary>A page of a query.</summary>

@@ -13,6 +13,9 @@ internal abstract class ValueFormat<T>
     /// </summary>
     public virtual bool IsExact => false;
 
+    /// <summary>Whether a value that was read still refers to the bytes that it was read from.</summary>
+    public virtual bool KeepsBytes => true;
+
     /// <summary>For queries; null unless the values are typed JSON.</summary>
     public virtual ValueShape? Shape => null;
 
@@ -78,6 +81,8 @@ internal sealed class BlobFormat : ValueFormat<Blob>
 /// <summary>Values as JSON.</summary>
 internal sealed class JsonFormat<T>(JsonTypeInfo<T> type) : ValueFormat<T>
 {
+    public override bool KeepsBytes => false;
+
     public override ValueShape Shape => SystemJsonShape.Of(type);
 
     public override Blob Write(T value) => new(ValueJson.Write(value, type), "application/json");

@@ -134,19 +134,15 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
             cancellationToken
         );
 
-    public async Task<RowPage> QueryAsync(string keyspace, byte[] query, CancellationToken cancellationToken)
+    public async Task<RowPage> QueryAsync(
+        string keyspace,
+        string prefix,
+        byte[] query,
+        CancellationToken cancellationToken
+    )
     {
-        var page = await CallAsync(() =>
-            client
-                .Keyspace(keyspace)
-                .QueryAsync(
-                    query,
-                    row => new Row(row.ReadKey().ToString(), row.ReadValue(), row.Version!),
-                    isExact: false,
-                    cancellationToken
-                )
-        );
-        return new(page.Items, page.ReadTimestamp)
+        var page = await CallAsync(() => client.Keyspace(keyspace).QueryAsync(query, prefix, cancellationToken));
+        return new([.. page.Items.Select(ToRow)], page.ReadTimestamp)
         {
             Cursor = page.Cursor,
             Count = page.Count,
@@ -173,14 +169,10 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
         var found = await CallAsync(() =>
             client.Keyspace(keyspace).ScanPageAsync(range, limit, cursor, cancellationToken)
         );
-        return new(
-            [.. found.Items.Select(entry => new Row(entry.Key.ToString(), entry.Value, entry.Version))],
-            found.ReadTimestamp
-        )
-        {
-            Cursor = found.Cursor,
-        };
+        return new([.. found.Items.Select(ToRow)], found.ReadTimestamp) { Cursor = found.Cursor };
     }
+
+    private static Row ToRow(Entry<Blob> entry) => new(entry.Key.ToString(), entry.Value, entry.Version);
 
     private static async Task CallAsync(Func<Task> call) =>
         await CallAsync(async () =>

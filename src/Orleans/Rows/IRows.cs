@@ -56,8 +56,8 @@ internal interface IRows
         CancellationToken cancellationToken
     );
 
-    /// <summary>Reads a page of a query, given as the JSON of the HTTP API.</summary>
-    Task<RowPage> QueryAsync(string keyspace, byte[] query, CancellationToken cancellationToken);
+    /// <summary>Reads a page of a query, given as the JSON of the HTTP API. Its prefix tells whom to ask.</summary>
+    Task<RowPage> QueryAsync(string keyspace, string prefix, byte[] query, CancellationToken cancellationToken);
 
     /// <summary>Creates an index unless it exists, and waits until it is ready.</summary>
     Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken);

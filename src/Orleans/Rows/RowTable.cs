@@ -124,10 +124,10 @@ internal sealed class RowTable
         return await Database.ScanPageAsync(_keyspace, prefix, limit, cursor, leavesSnapshot, cancellationToken);
     }
 
-    public async Task<RowPage> QueryAsync(byte[] query, CancellationToken cancellationToken)
+    public async Task<RowPage> QueryAsync(string prefix, byte[] query, CancellationToken cancellationToken)
     {
         await PrepareAsync(cancellationToken);
-        return await Database.QueryAsync(_keyspace, query, cancellationToken);
+        return await Database.QueryAsync(_keyspace, prefix, query, cancellationToken);
     }
 
     public async Task BuildIndexAsync(string name, byte[] definition, CancellationToken cancellationToken)

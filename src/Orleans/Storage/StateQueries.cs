@@ -93,7 +93,7 @@ internal sealed class StateQueries(
         var prefix = Encoding.UTF8.GetString(text.Prefix.Span);
         var page = await (
             states.IsJson
-                ? states.Table.QueryAsync(text.ToBody(), cancellationToken)
+                ? states.Table.QueryAsync(prefix, text.ToBody(), cancellationToken)
                 : states.Table.ScanPageAsync(
                     prefix,
                     text.Limit!.Value,

@@ -217,7 +217,12 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
             cancellationToken
         );
 
-    public Task<RowPage> QueryAsync(string keyspace, byte[] query, CancellationToken cancellationToken) =>
+    public Task<RowPage> QueryAsync(
+        string keyspace,
+        string prefix,
+        byte[] query,
+        CancellationToken cancellationToken
+    ) =>
         RunAsync(
             async () =>
             {

@@ -99,8 +99,12 @@ internal sealed class FaultyRows(IRows real) : IOwnNodeRows
         CancellationToken cancellationToken
     ) => real.ScanPageAsync(keyspace, prefix, limit, cursor, leavesSnapshot, cancellationToken);
 
-    public Task<RowPage> QueryAsync(string keyspace, byte[] query, CancellationToken cancellationToken) =>
-        real.QueryAsync(keyspace, query, cancellationToken);
+    public Task<RowPage> QueryAsync(
+        string keyspace,
+        string prefix,
+        byte[] query,
+        CancellationToken cancellationToken
+    ) => real.QueryAsync(keyspace, prefix, query, cancellationToken);
 
     public Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken) =>
         real.BuildIndexAsync(keyspace, name, definition, cancellationToken);

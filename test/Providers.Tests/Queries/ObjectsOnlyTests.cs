@@ -71,7 +71,7 @@ public sealed class ObjectsOnlyTests(Hosts hosts)
     internal static async Task<string> FirstCursorAsync<T>(Keyspace<T> keyspace, string prefix, string? where)
     {
         var body = $$"""{"prefix":"{{prefix}}",{{(where is null ? "" : $"\"where\":{where},")}}"limit":1}""";
-        var page = await keyspace.QueryAsync(Encoding.UTF8.GetBytes(body), row => row, isExact: false, Token);
+        var page = await keyspace.QueryJsonAsync(Encoding.UTF8.GetBytes(body), prefix, row => row, Token);
         return Assert.IsType<string>(page.Cursor);
     }
 }
