@@ -114,7 +114,7 @@ public sealed class RowFrameTests
         Assert.Equal("b", Assert.Throws<ValueFormatException>(() => entries.MoveNext()).Key);
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void The_largest_value_is_copied_once_as_a_blob_and_not_at_all_as_json()
     {
         var value = new byte[16 << 20];

@@ -17,7 +17,7 @@ public sealed class RowPagesTests(ClusterFixture fixture)
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task Every_scan_and_query_gives_the_same_entries_in_both_forms()
     {
         var (blobs, orders) = (fixture.Client.Keyspace("default"), fixture.Client.Keyspace<Order>("default"));
