@@ -43,6 +43,8 @@ internal sealed class HostAddresses(Func<string, Task<IPAddress[]>> lookUp, Time
     /// </exception>
     public async Task<IPAddress[]> FindAsync(string host, CancellationToken cancellationToken)
     {
+        if (IPAddress.TryParse(host, out var address))
+            return [address]; // resolved endpoints come and go, and must not be remembered as names
         Name name;
         Task<IPAddress[]> lookup;
         IPAddress[]? last;

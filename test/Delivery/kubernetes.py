@@ -88,6 +88,12 @@ class Kubernetes:
             ('None', False),
             (ready['clusterIP'], ready.get('publishNotReadyAddresses', False)),
         )
+        usual = self._objects['Service', 'graindb']['spec']
+        expect(
+            'that graindb-ready has the pods and ports of graindb',
+            (usual['selector'], usual['ports']),
+            (ready['selector'], ready['ports']),
+        )
         claims = [claim['metadata']['name'] for claim in self._set['volumeClaimTemplates']]
         return [
             self._start(

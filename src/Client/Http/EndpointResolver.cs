@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Sockets;
 using GrainDb.Shared;
 
 namespace GrainDb.Client.Http;
@@ -118,14 +119,19 @@ internal sealed class EndpointResolver
             if (!_usesProxy(source.Url))
             {
                 addresses = await _lookUp(source.Url.IdnHost);
-                if (addresses.Length == 0)
+                if (addresses.Length == 0 && source.IsVerified)
                     return;
             }
         }
+        catch (SocketException unknown)
+            when (unknown.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData && !source.IsVerified)
+        {
+            // Its addresses may belong to another server now, which would get the API key.
+        }
         catch (Exception)
         {
-            // The last addresses stay, even if the name is unknown. Kubernetes says that while no pod is ready, and
-            // such pods still serve some calls. The user's proxy can throw anything, and no caller is here to get it.
+            // With TLS the last addresses stay even if the name is unknown. Kubernetes says that while no pod is ready,
+            // and such pods still serve some calls. The user's proxy can throw anything, and no caller would get it.
             return;
         }
 
@@ -162,6 +168,9 @@ internal sealed class EndpointResolver
         public Endpoints.Endpoint Given { get; } = given;
 
         public Uri Url { get; } = new(given.Address);
+
+        /// <summary>Whether a certificate would reveal another server at one of its addresses.</summary>
+        public bool IsVerified => Url.Scheme == Uri.UriSchemeHttps;
 
         public (IPAddress Address, Endpoints.Endpoint Endpoint)[] Resolved { get; set; } = [];
 

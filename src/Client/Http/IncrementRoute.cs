@@ -13,6 +13,9 @@ internal sealed class IncrementRoute(Endpoints.Endpoint first, string keyspace)
     /// <summary>Whether all nodes pass the increment to the same region; null until a node has told.</summary>
     private bool? _hasOneRegion;
 
+    /// <summary>The endpoints at the last question. The regions of later ones are still unknown.</summary>
+    private IReadOnlyList<Endpoints.Endpoint>? _asked;
+
     /// <summary>
     /// Returns the endpoints that may get the increment. If the first one has been removed and no other is allowed,
     /// that is still the first one.
@@ -34,8 +37,13 @@ internal sealed class IncrementRoute(Endpoints.Endpoint first, string keyspace)
         CancellationToken cancellationToken
     )
     {
-        if (_hasOneRegion is not null || left <= TimeSpan.Zero || endpoints.All.All(Allows))
+        if (
+            (_hasOneRegion is not null && ReferenceEquals(_asked, endpoints.All))
+            || left <= TimeSpan.Zero
+            || endpoints.All.All(Allows)
+        )
             return;
+        _asked = endpoints.All;
         using var late = new CancellationTokenSource(left / 2 < LongestQuestion ? left / 2 : LongestQuestion, time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
         var hasOldNode = false;
@@ -58,8 +66,12 @@ internal sealed class IncrementRoute(Endpoints.Endpoint first, string keyspace)
         // Nodes before 0.6.0 tell only their own regions. Their increments must still survive the death of an endpoint.
         if (hasOldNode)
             _hasOneRegion ??=
-                endpoints.All.Select(each => each.Region).OfType<string>().Distinct(StringComparer.Ordinal).Count()
-                == 1;
+                endpoints
+                    .All.Append(first)
+                    .Select(each => each.Region)
+                    .OfType<string>()
+                    .Distinct(StringComparer.Ordinal)
+                    .Count() == 1;
     }
 
     private bool Allows(Endpoints.Endpoint endpoint) =>

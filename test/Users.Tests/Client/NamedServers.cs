@@ -51,6 +51,7 @@ internal sealed class NamedServers : IAsyncDisposable
 
     public async Task StartAsync(params int[] servers)
     {
+        Assert.SkipWhen(OperatingSystem.IsMacOS(), "macOS has only one loopback address");
         var tls = new SslServerAuthenticationOptions
         {
             ServerCertificateContext = SslStreamCertificateContext.Create(

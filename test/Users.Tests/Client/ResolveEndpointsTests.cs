@@ -194,6 +194,31 @@ public sealed class ResolveEndpointsTests(ClusterFixture fixture) : IAsyncDispos
     }
 
     [Theory]
+    [InlineData(SocketError.TryAgain, 2)]
+    [InlineData(SocketError.HostNotFound, 1)]
+    public async Task Without_TLS_a_name_that_no_longer_exists_loses_its_addresses(SocketError error, int left)
+    {
+        var (time, lookups) = (new FakeTimeProvider(), 0);
+        var endpoints = new Endpoints(["http://nodes.test:8080"], time);
+        var resolver = new EndpointResolver(
+            endpoints,
+            _ =>
+                ++lookups == 1
+                    ? Task.FromResult(NamedServers.AddressesOf(2, 3))
+                    : throw new SocketException((int)error),
+            _ => false,
+            time
+        );
+        await resolver.RefreshIfDue();
+
+        time.Advance(EndpointResolver.Interval);
+        await resolver.RefreshIfDue();
+        await resolver.Lookups;
+
+        Assert.Equal((2, left), (lookups, endpoints.Count));
+    }
+
+    [Theory]
     [InlineData(SocketError.TryAgain)]
     [InlineData(SocketError.HostNotFound)]
     [InlineData(SocketError.Success)] // an answer without addresses
