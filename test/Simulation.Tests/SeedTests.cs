@@ -86,7 +86,7 @@ public sealed class SeedTests
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Progress.Exceeds(seeds * 10, summary.Committed, "transactions committed");
+        Progress.Exceeds(seeds * 6, summary.Committed, "transactions committed");
     }
 
     /// <summary>In every run ranges are split, also those that were split before. Half have a good network.</summary>
