@@ -29,6 +29,11 @@ follow $page 'Keep an address unique'
 follow $page 'Create and change an issue'
 follow $page 'Write on a condition'
 
+# Until its first collection a database has all changes, and after a restart it collects nothing for a minute.
+curl -fsS -X POST "$database/v1/admin/gc" >/dev/null
+expect "the feed of yesterday" 410 "$(curl -s -m "$hanging_seconds" -o /dev/null -w '%{http_code}' "$tracker/feed" \
+    -H "Last-Event-ID: $(date -u -d '-1 day' +%FT%TZ)")"
+
 crash tracker
 crash database
 restart_database graindb
@@ -48,9 +53,6 @@ curl -fsS "$tracker/issues" --json '{"title":"Missed"}' >/dev/null
 start feed curl -sN "$feed" -H "Last-Event-ID: $last"
 await feed '"title":"Missed"'
 expect "the events after the last id" 1 "$(grep -c '^data: ' feed.log)"
-curl -fsS -X POST "$database/v1/admin/gc" >/dev/null # until its first collection a new database has all changes
-expect "the feed of yesterday" 410 "$(curl -s -m "$hanging_seconds" -o /dev/null -w '%{http_code}' "$tracker/feed" \
-    -H "Last-Event-ID: $(date -u -d '-1 day' +%FT%TZ)")"
 stop tracker
 stop database
 
