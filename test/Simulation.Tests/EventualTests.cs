@@ -43,6 +43,10 @@ public sealed class EventualTests
     }
 
     [Fact, OnlyInCi]
+    public void An_attempt_is_not_late_for_a_clock_that_has_jumped_back() =>
+        Assert.Empty(EventualRun.One(82021274, scenario: null, policy: null, Trace.None).Violations);
+
+    [Fact, OnlyInCi]
     public void No_seed_with_tiny_bounds_breaks_a_promise()
     {
         var results = Run(Few, EventualScenario.None, policy: null, isTiny: true);

@@ -55,6 +55,9 @@ internal sealed class LateAttempts(SimulatedCluster cluster, bool racesLimits)
             return;
         var takesMinutes = mayTakeMinutes && _random.Next(3) == 0;
         cluster.Wait(takesMinutes ? TimeSpan.FromMinutes(2 + _random.NextDouble()) : 2 * Timeout);
+
+        // A node whose clock has since jumped back to before a limit is right to take that attempt.
+        _kept.RemoveAll(kept => kept.NotAfter >= After(TimeSpan.Zero));
         var (proxy, open) = (new ClientProcess(cluster, "proxy"), _kept.Count);
         foreach (var (what, notAfter, send) in _kept)
         {
