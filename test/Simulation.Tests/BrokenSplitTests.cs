@@ -17,9 +17,9 @@ public sealed class BrokenSplitTests
     ];
 
     [LongTheory]
-    [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Scenario.None), 4)]
+    [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Scenario.None), 2)]
     [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Scenario.None), 2)]
-    [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Scenario.None), 5)]
+    [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Scenario.None), 18)]
     [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Scenario.None), 40)]
     [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Scenario.ManySplits), 3)]
     [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Scenario.None), 21)]

@@ -76,7 +76,7 @@ public sealed class BrokenStorageTests
     {
         const string Error = nameof(JournalFaults.TrustShortSegment);
         using var made = DeliberateErrors.Make(typeof(JournalFaults), Error);
-        SeedSearch.Notices(Error, knownSeed: 30, seed =>
+        SeedSearch.Notices(Error, knownSeed: 53, seed =>
             EventualRun
                 .One(seed, EventualScenario.None, policy: null, Trace.None)
                 .Violations.Any(broken => broken.Contains("has silently lost records", StringComparison.Ordinal))
@@ -90,7 +90,7 @@ public sealed class BrokenStorageTests
         const string Error = nameof(StorageFaults.OverlookFailure);
         var options = new RunOptions { Windows = true };
 
-        SeedSearch.Notices(Error, knownSeed: 1038, seed =>
+        SeedSearch.Notices(Error, knownSeed: 48, seed =>
         {
             Assert.Empty(Run.One(seed, options, Trace.None).Violations);
             using var made = DeliberateErrors.Make(typeof(StorageFaults), Error);

@@ -48,10 +48,10 @@ public sealed class MergeTests
     }
 
     [LongTheory]
-    [InlineData(nameof(MergingFaults.ServeAfterSeal), 2, "as absent")]
-    [InlineData(nameof(MergingFaults.SealWithTombstones), 49, "as absent")]
+    [InlineData(nameof(MergingFaults.ServeAfterSeal), 1, "as absent")]
+    [InlineData(nameof(MergingFaults.SealWithTombstones), 32, "as absent")]
     [InlineData(nameof(MergingFaults.GrowWhileSplitting), 11, UnnoticedSplit)]
-    [InlineData(nameof(MergingFaults.SplitOutdated), 11, UnnoticedSplit)]
+    [InlineData(nameof(MergingFaults.SplitOutdated), 5, UnnoticedSplit)]
     public void An_error_is_noticed(string error, int seed, string property)
     {
         using var made = DeliberateErrors.Make(typeof(MergingFaults), error);

@@ -41,8 +41,8 @@ public sealed class QueryTests
     }
 
     [LongTheory]
-    [InlineData(nameof(IndexFaults.NoDoing), 5, "has other entries")]
-    [InlineData(nameof(IndexFaults.NoRowCheck), 2, "has other entries")]
+    [InlineData(nameof(IndexFaults.NoDoing), 1, "has other entries")]
+    [InlineData(nameof(IndexFaults.NoRowCheck), 3, "has other entries")]
     [InlineData(nameof(IndexFaults.QuietPastIntent), 3, "misses an acknowledged write")]
     [InlineData(nameof(IndexFaults.NoWait), 1, "misses an acknowledged write")]
     public void An_error_is_noticed(string error, int seed, string property)
