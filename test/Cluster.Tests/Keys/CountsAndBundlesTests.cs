@@ -232,9 +232,17 @@ public sealed class CountsAndBundlesTests
     {
         using var request = new HttpRequestMessage(method, path) { Headers = { { "GrainDb-Timeout", "2s" } } };
         using var answer = await node.Http.SendAsync(request, Token);
-        var text = await answer.Content.ReadAsStringAsync(Token);
-        Assert.True(answer.StatusCode >= HttpStatusCode.InternalServerError, text);
-        Assert.Equal("notApplied", JsonElement.Parse(text).GetProperty("outcome").GetString());
+        var body = JsonElement.Parse(await answer.Content.ReadAsStringAsync(Token));
+
+        // A count that has used half of its time ends with a cursor, so a later request meets the lost range.
+        if (method == HttpMethod.Get && body.TryGetProperty("cursor", out var cursor))
+        {
+            await AssertRefusedAsync(node, method, $"{Count}?cursor={cursor}");
+            return;
+        }
+
+        Assert.True(answer.StatusCode >= HttpStatusCode.InternalServerError, $"{body}");
+        Assert.Equal("notApplied", body.GetProperty("outcome").GetString());
     }
 
     private static async Task PutAsync(ClusterNode node, params string[] keys) =>
