@@ -20,15 +20,12 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
     internal static IReadOnlyList<string> OfReaders { get; } =
     ["graindb_reader_lag_seconds", "graindb_reader_lag_records", "graindb_reader_missing"];
 
-    /// <summary>
-    /// These need a certificate, or backups. <c>OperatorTests</c> and <c>ScheduledBackupTests</c> look them up.
-    /// </summary>
+    /// <summary>These need a certificate, or backups. <c>OperatorTests</c> looks them up.</summary>
     internal static IReadOnlyList<string> OfSettings { get; } =
-    [
-        "graindb_certificate_expiry_seconds",
-        "graindb_backup_last_success_seconds",
-        "graindb_backup_restorable_from_seconds",
-    ];
+    ["graindb_certificate_expiry_seconds", "graindb_backup_last_success_seconds"];
+
+    /// <summary>This needs a schedule of backups. <c>ScheduledBackupTests</c> looks it up.</summary>
+    private const string OfSchedule = "graindb_backup_restorable_from_seconds";
 
     /// <summary>These need an index. <c>KilledIndexTests</c> looks them up.</summary>
     internal static IReadOnlyList<string> OfIndexes { get; } =
@@ -45,7 +42,8 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
         "graindb.streams.waiting",
     ];
 
-    private static IEnumerable<string> Elsewhere => [.. OfReaders, .. OfSettings, .. OfIndexes, .. OfProviders];
+    private static IEnumerable<string> Elsewhere =>
+        [.. OfReaders, .. OfSettings, OfSchedule, .. OfIndexes, .. OfProviders];
 
     [Fact]
     public async Task Every_metric_that_a_page_names_is_in_metrics()
