@@ -55,7 +55,7 @@ public sealed class JournalTests
         List<(DiskOperationKind, string)> operations = [];
         rig.Disk.Faults = operation =>
         {
-            operations.Add((operation.Kind, operation.Path));
+            operations.Add((operation.Kind, operation.Path.Replace('\\', '/')));
             return DiskFault.None;
         };
 
