@@ -66,6 +66,9 @@ internal static class TestCertificates
             Now.AddDays(days),
             RandomNumberGenerator.GetBytes(8)
         );
-        return issued.CopyWithPrivateKey(key);
+        var certificate = issued.CopyWithPrivateKey(key);
+        return OperatingSystem.IsWindows() // its TLS cannot use a key that is only in memory
+            ? X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null)
+            : certificate;
     }
 }
