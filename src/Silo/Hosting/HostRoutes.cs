@@ -122,6 +122,10 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
     /// </summary>
     private static Task AnswerAbandonedAsync(HttpContext context)
     {
+        // If an answer lacks some of its announced length, Kestrel ends the connection itself. If it is whole, the
+        // client may already be sending its next request there.
+        if (context.Response is { HasStarted: true, ContentLength: not null })
+            return Task.CompletedTask;
         if (
             context.Response.HasStarted
             || context.Response.BodyWriter is { CanGetUnflushedBytes: true, UnflushedBytes: > 0 }

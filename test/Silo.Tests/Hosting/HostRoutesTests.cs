@@ -1,7 +1,9 @@
+using System.Net;
 using System.Text.Json;
 using GrainDb.Api.Errors;
 using GrainDb.Silo.Hosting;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -123,5 +125,61 @@ public sealed class HostRoutesTests
             (status, outcome),
             (problem.GetProperty("status").GetInt32(), problem.GetProperty("outcome").GetString())
         );
+    }
+
+    /// <summary>The route writes four bytes, and ends only when the host has cancelled it.</summary>
+    [Theory, OnlyInCi]
+    [InlineData(4, true)]
+    [InlineData(9, false)]
+    [InlineData(null, false)]
+    public async Task A_host_that_is_given_up_breaks_a_connection_only_for_an_answer_that_may_be_cut_short(
+        int? announced,
+        bool isWhole
+    )
+    {
+        var token = TestContext.Current.CancellationToken;
+        using var routes = new HostRoutes(_ => Task.CompletedTask, _ => Task.CompletedTask);
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.Services.AddRouting().AddSingleton<IServer>(routes);
+        await using var application = builder.Build();
+        routes.Enter(application);
+        var first = new TaskCompletionSource<string>();
+        application.Run(async context =>
+        {
+            context.Response.ContentLength = announced;
+            await context.Response.WriteAsync("four", context.RequestAborted);
+            first.SetResult(context.Connection.Id);
+            await Task.Delay(Timeout.InfiniteTimeSpan, context.RequestAborted)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        });
+        routes.Prepare(application, requiresKeys: false);
+        await application.StartAsync(token);
+        await using var front = await StartFrontAsync(routes);
+        using var client = new HttpClient(new SocketsHttpHandler { MaxConnectionsPerServer = 1 });
+        var url = new Uri(front.Urls.Single());
+        var answer = client.GetStringAsync(url, token);
+        var connection = await first.Task.WaitAsync(Hanging.Limit, token);
+
+        await routes.CloseAsync().WaitAsync(Hanging.Limit, token);
+
+        if (isWhole)
+            Assert.Equal(("four", connection), (await answer, await client.GetStringAsync(url, token)));
+        else
+            await Assert.ThrowsAsync<HttpRequestException>(() => answer);
+    }
+
+    /// <summary>Starts a real server, which answers with the id of the connection once the host is closed.</summary>
+    private static async Task<WebApplication> StartFrontAsync(HostRoutes routes)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        var front = builder.Build();
+        front.Run(context =>
+            routes.TryHandle(context, out var handled)
+                ? handled
+                : context.Response.WriteAsync(context.Connection.Id, context.RequestAborted)
+        );
+        await front.StartAsync(TestContext.Current.CancellationToken);
+        return front;
     }
 }
