@@ -42,7 +42,7 @@ public sealed class OldNodeTests
         var manifest = Path.Combine(cluster.Service<NodeOptions>(1).DataDirectory, "manifest.json");
         await cluster.StopAsync(1);
         var ofLastRelease = File.ReadAllText(manifest)
-            .Replace("\"format\":6", "\"format\":5", StringComparison.Ordinal);
+            .Replace("\"format\":7", "\"format\":6", StringComparison.Ordinal);
         File.WriteAllText(manifest, ofLastRelease);
 
         var refusal = await Assert.ThrowsAsync<NodeStartException>(() => cluster.RestartAsync(1));

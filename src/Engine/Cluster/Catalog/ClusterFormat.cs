@@ -19,7 +19,7 @@ internal sealed record ClusterFormat(int RecordFormat)
     public IReadOnlyDictionary<string, bool> Settings { get; init; } =
         new Dictionary<string, bool>(StringComparer.Ordinal)
         {
-            ["the database needs release 0.6.0 or later; upgrade this node"] = true,
+            ["the database needs release 0.7.0 or later; upgrade this node"] = true,
         };
 
     /// <summary>Whether the others must count a running node of this format as down.</summary>

@@ -124,13 +124,16 @@ internal sealed record NodeRow(
     /// <summary>The <see cref="RecordFormat"/> of release 0.5.0.</summary>
     public const int FormatOf050 = 10;
 
-    /// <summary>
-    /// The <see cref="RecordFormat"/> of release 0.6.0. <c>docs/formats/range-records.md</c> lists what it added.
-    /// </summary>
+    /// <summary>The <see cref="RecordFormat"/> of release 0.6.0.</summary>
     public const int FormatOf060 = 11;
 
+    /// <summary>
+    /// The <see cref="RecordFormat"/> of release 0.7.0. <c>docs/formats/range-records.md</c> lists what it added.
+    /// </summary>
+    public const int FormatOf070 = 12;
+
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = FormatOf060;
+    public const int CurrentRecordFormat = FormatOf070;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all

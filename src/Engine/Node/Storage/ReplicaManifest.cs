@@ -27,8 +27,8 @@ internal sealed class ReplicaManifest
 {
     private const string FileName = "manifest.json";
 
-    /// <summary>Each release raises it, so that earlier releases refuse its directories. 0.5.0 has 5.</summary>
-    private const int Format = 6;
+    /// <summary>Each release raises it, so that earlier releases refuse its directories. 0.6.0 has 6.</summary>
+    private const int Format = 7;
 
     /// <summary>Has no eventual replicas.</summary>
     private const int OldestFormat = 2;

@@ -125,20 +125,20 @@ public sealed class ReplicaManifestTests : IDisposable
     public void The_format_of_the_last_release_stays_until_it_is_raised_which_needs_no_space(bool isDiskFull)
     {
         var path = Path.Combine(_directory.Path, "manifest.json");
-        File.WriteAllText(path, """{"format":5,"replicas":{},"removed":{},"metaOfferedTo":null}""");
+        File.WriteAllText(path, """{"format":6,"replicas":{},"removed":{},"metaOfferedTo":null}""");
         Load().Add(Plan(First));
-        Assert.StartsWith("""{"format":5,""", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.StartsWith("""{"format":6,""", File.ReadAllText(path), StringComparison.Ordinal);
 
         ReplicaManifest.Load(isDiskFull ? FullDisk.Create() : new NativeFileSystem(), _directory.Path).Raise();
 
-        Assert.StartsWith("""{"format":6,""", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.StartsWith("""{"format":7,""", File.ReadAllText(path), StringComparison.Ordinal);
         Assert.Equal((true, First), (Load().IsRaised, Load().Find(Range)!.Id));
     }
 
     [Fact]
     public void A_later_format_is_no_damage_whatever_its_members_are()
     {
-        File.WriteAllText(Path.Combine(_directory.Path, "manifest.json"), """{"format":7,"replicas":[]}""");
+        File.WriteAllText(Path.Combine(_directory.Path, "manifest.json"), """{"format":8,"replicas":[]}""");
 
         Assert.Contains("a later release", Assert.Throws<NodeStartException>(Load).Message, StringComparison.Ordinal);
     }
