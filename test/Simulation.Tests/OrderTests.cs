@@ -171,29 +171,6 @@ public sealed class OrderTests
         Assert.Equal(calm.Expect(query).Skip(10), calm.AskAll(query with { From = old }).SelectMany(KeysOf));
     }
 
-    [Fact]
-    public void Beside_a_node_of_release_050_ranks_are_refused_and_two_directions_are_sorted()
-    {
-        using var calm = WithIssues(30);
-        calm.CreateIndex(Fields);
-        calm.Cluster.Change(view =>
-            [
-                MetaChange.Put(
-                    MetaRows.NodeKey(calm.Cluster.Names[0]),
-                    view.FindNode(calm.Cluster.Names[0])! with
-                    {
-                        RecordFormat = NodeRow.FormatOf050,
-                    }
-                ),
-            ]
-        );
-        calm.Cluster.RefreshViews();
-
-        Assert.True(calm.Ask(Query(Open, $"{{'path':'$.p','descending':true}},{ByC}", limit: 10)).Next!.IsSorted);
-        var refusal = Assert.Throws<GrainDbException>(() => calm.Ask(Query(Open, Urgent, limit: 10)));
-        Assert.Contains("when all nodes run 0.6.0", refusal.Detail, StringComparison.Ordinal);
-    }
-
     private static CalmQueries WithIssues(
         int count,
         int maxSortedMatches = QueryLimits.MaxSortedMatches,

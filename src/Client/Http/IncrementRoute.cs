@@ -46,14 +46,12 @@ internal sealed class IncrementRoute(Endpoints.Endpoint first, string keyspace)
         _asked = endpoints.All;
         using var late = new CancellationTokenSource(left / 2 < LongestQuestion ? left / 2 : LongestQuestion, time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
-        var hasOldNode = false;
         try
         {
             await foreach (var read in Task.WhenEach(layouts.ReadFromAll(keyspace)).WithCancellation(ending.Token))
             {
                 var layout = await read;
                 _hasOneRegion ??= layout?.OneRegion;
-                hasOldNode |= layout is { OneRegion: null };
                 if (endpoints.All.Any(endpoint => endpoint != first && Allows(endpoint)))
                     return; // an endpoint that hangs must not delay the repetition
             }
@@ -62,16 +60,6 @@ internal sealed class IncrementRoute(Endpoints.Endpoint first, string keyspace)
         {
             cancellationToken.ThrowIfCancellationRequested();
         }
-
-        // Nodes before 0.6.0 tell only their own regions. Their increments must still survive the death of an endpoint.
-        if (hasOldNode)
-            _hasOneRegion ??=
-                endpoints
-                    .All.Append(first)
-                    .Select(each => each.Region)
-                    .OfType<string>()
-                    .Distinct(StringComparer.Ordinal)
-                    .Count() == 1;
     }
 
     private bool Allows(Endpoints.Endpoint endpoint) =>

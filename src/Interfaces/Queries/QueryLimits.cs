@@ -11,10 +11,6 @@ internal static class QueryLimits
     /// <summary>How deep <c>and</c>, <c>or</c>, <c>not</c> and <c>any</c> nest.</summary>
     public const int MaxLevels = 24;
 
-    /// <summary>These hold while a node of 0.5.0 may have to evaluate the condition.</summary>
-    public const int MaxConditionsOf050 = 64,
-        MaxLevelsOf050 = 16;
-
     /// <summary>The members and positions of one path.</summary>
     public const int MaxPathSteps = 16;
 

@@ -44,7 +44,7 @@ public sealed record RangeWrite([property: Id(0)] KeyWrite[] Writes, [property: 
 
     /// <summary>
     /// Whether this write of the catalog gives space back, or finishes a step that has no way back. It may then use
-    /// the reserve of a full disk. False until all nodes run 0.6.0.
+    /// the reserve of a full disk.
     /// </summary>
     [Id(8)]
     public bool MayUseReserve { get; init; }

@@ -110,7 +110,7 @@ public sealed record TransactionBegun : IFailable<TransactionBegun>
     [Id(4)]
     internal bool TakesWrites { get; init; }
 
-    /// <summary>Of a begin: whether all nodes also know the options of claims that came with 0.6.0.</summary>
+    /// <summary>Of a begin: always true. Released clients send the options of claims only after they saw it.</summary>
     [Id(5)]
     internal bool TakesClaimOptions { get; init; }
 

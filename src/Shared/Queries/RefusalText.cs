@@ -41,10 +41,6 @@ internal static class RefusalText
         string keys
     )
     {
-        if (code == "invalid_request")
-            return NewsIn(message) is { } news
-                ? $"{news} needs nodes of 0.6.0 or later. This one says: {message}"
-                : null;
         var start = message.IndexOf("PUT /v1/keyspaces/", StringComparison.Ordinal);
         if (code != "index_needed" || start < 0)
             return null;
@@ -60,12 +56,6 @@ internal static class RefusalText
     }
 
     public static string Quote(string text) => JsonValue.Create(text).ToJsonString();
-
-    /// <summary>A node of 0.5.0 names the member that it does not know.</summary>
-    private static string? NewsIn(string message) =>
-        message.Contains("unknown member 'ranks'", StringComparison.Ordinal) ? "An order by the names of an enum"
-        : message.Contains("wrong at $.snapshot", StringComparison.Ordinal) ? "WithoutSnapshot"
-        : null;
 
     /// <summary>The lambda's body for a field of a condition. Null for the lesser parts of a grain's id.</summary>
     private static string? FindMember(JsonNode field, QueryText text, ValueShape? shape)

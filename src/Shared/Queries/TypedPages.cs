@@ -37,25 +37,9 @@ internal static class TypedPages
         if (whole == plain)
             return await read(text with { Where = plain }, cancellationToken);
         var cursor = text.Cursor is [Completed, .. var rest] ? rest : text.Cursor;
-        try
-        {
-            var page = await read(text with { Where = whole, Cursor = cursor }, cancellationToken);
-            return page.Cursor is null ? page : page with { Cursor = Completed + page.Cursor };
-        }
-        catch (Exception refusal) when (cursor is null && IsTooLargeFor050(refusal.Message))
-        {
-            // A query must not begin to fail during an upgrade. Until its end it keeps the meaning that it had.
-            return await read(text with { Where = plain }, cancellationToken);
-        }
+        var page = await read(text with { Where = whole, Cursor = cursor }, cancellationToken);
+        return page.Cursor is null ? page : page with { Cursor = Completed + page.Cursor };
     }
-
-    /// <summary>A node of that release has no code of its own for this, so only the text tells.</summary>
-    private static bool IsTooLargeFor050(string refusal) =>
-        refusal.Contains("$.where", StringComparison.Ordinal)
-        && (
-            refusal.Contains("the limit is 64", StringComparison.Ordinal)
-            || refusal.Contains("deeper than 16 levels", StringComparison.Ordinal)
-        );
 
     private static string? Complete(string? written, ValueShape shape)
     {

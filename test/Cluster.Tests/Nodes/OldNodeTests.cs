@@ -8,12 +8,13 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Nodes;
 
-/// <summary>A running node that answers as one of 0.4.0 does, or as an earlier one: without a format.</summary>
+/// <summary>A running node that answers as one of 0.5.0 or 0.4.0 does, or as an earlier one: without a format.</summary>
 public sealed class OldNodeTests
 {
     private const int Old = 2;
 
     [LongTheory]
+    [InlineData(NodeRow.FormatOf050, "0.5.0")]
     [InlineData(NodeRow.FormatOf040, "0.4.0")]
     [InlineData(0, "0.3.0 or earlier")]
     public async Task It_counts_as_down_and_keeps_only_a_first_start_from_succeeding(int format, string release)
@@ -48,7 +49,7 @@ public sealed class OldNodeTests
         var refusal = await Assert.ThrowsAsync<NodeStartException>(() => cluster.RestartAsync(1));
 
         Assert.Contains($"node {name} runs release {release},", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("0.5.0 first, or stop all nodes", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("0.6.0 first, or stop all nodes", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(ofLastRelease, File.ReadAllText(manifest));
     }
 

@@ -81,7 +81,7 @@ public sealed class SubscribersWithBacklogTests(ITestOutputHelper output) : IAsy
         await RestartAsync(release: release);
         Assert.Equal(1, await CountAsync("numbers/progress/"));
 
-        // That silo knows nothing of the progress, and gives the rows other keys.
+        // That silo reads the progress, gives the rows other keys, and stores the progress again.
         await AuditAsync(31, 40);
         await UntilAsync(async () => await CountAsync("numbers/", part: "/parked/") >= 31);
         Assert.DoesNotContain("[9710]", _silo.Log, StringComparison.Ordinal);
@@ -91,11 +91,7 @@ public sealed class SubscribersWithBacklogTests(ITestOutputHelper output) : IAsy
 
         await UntilAsync(async () => await CountAsync("numbers/progress/") == 0);
 
-        // The release has no journal. It has stored no progress either, so 31 to 40 may come again, but not 1 to 30.
-        Assert.Equal(
-            [.. Enumerable.Range(1, 30), 41],
-            Read(nameof(Auditor)).Select(line => line.Number).Where(number => number is <= 30 or > 40)
-        );
+        Assert.Equal(Enumerable.Range(1, 41), Read(nameof(Auditor)).Select(line => line.Number));
         Assert.Equal(Enumerable.Range(1, 41), Read(nameof(Absentee)).Select(line => line.Number));
     }
 

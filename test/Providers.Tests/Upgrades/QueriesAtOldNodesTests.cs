@@ -70,40 +70,8 @@ public sealed class QueriesAtOldNodesTests(Hosts hosts)
         Assert.True(await shelf.CheckAsync(p => !p.IsPaid));
     }
 
-    /// <summary>This release adds a test that each value is an object, for which an old node has no room.</summary>
     [LongFact]
-    public async Task A_query_with_as_many_conditions_as_that_release_allows_is_still_answered()
-    {
-        await using var node = await ReleasedNode.StartAsync();
-        using var client = new GrainDbClient(node.Connection);
-        var orders = client.Keyspace<Purchase>("default");
-        foreach (var total in (int[])[64, 65, 66])
-            await orders.PutAsync($"o/{total}", new() { Total = total }, cancellationToken: Token);
-        var query = Enumerable
-            .Range(1, 8)
-            .Select(eighth => eighth * 8)
-            .Aggregate(orders.Query("o/"), (some, n) =>
-                some.Where(p =>
-                    p.Total != n
-                    && p.Total != n - 1
-                    && p.Total != n - 2
-                    && p.Total != n - 3
-                    && p.Total != n - 4
-                    && p.Total != n - 5
-                    && p.Total != n - 6
-                    && p.Total != n - 7
-                )
-            );
-
-        var first = await query.PageAsync(1, null, Token);
-        var second = await query.PageAsync(1, first.Cursor, Token);
-
-        Assert.Equal([65, 66], first.Items.Concat(second.Items).Select(each => each.Value.Total));
-        Assert.DoesNotContain('~', first.Cursor!);
-    }
-
-    [LongFact]
-    public async Task The_new_operators_are_answered_and_what_an_old_node_lacks_is_refused_by_name()
+    public async Task Aggregates_pages_without_a_snapshot_and_an_order_by_an_enum_are_answered()
     {
         await using var node = await ReleasedNode.StartAsync();
         using var client = new GrainDbClient(node.Connection);
@@ -122,17 +90,8 @@ public sealed class QueriesAtOldNodesTests(Hosts hosts)
             )
         );
         var cursor = (await query.WithoutSnapshot().PageAsync(1, "", Token)).Cursor;
-        await RefusedAsync("WithoutSnapshot", () => query.WithoutSnapshot().PageAsync(1, cursor, Token));
-        await RefusedAsync("An order by the names of an enum", () =>
-            query.OrderBy(p => p.Named).PageAsync(1, null, Token)
-        );
-
-        static async Task RefusedAsync(string news, Func<Task> call) =>
-            Assert.StartsWith(
-                $"{news} needs nodes of 0.6.0",
-                (await Assert.ThrowsAsync<GrainDbException>(call)).Detail,
-                StringComparison.Ordinal
-            );
+        Assert.Equal(2, (await query.WithoutSnapshot().PageAsync(1, cursor, Token)).Items.Single().Value.Total);
+        Assert.Equal(4, (await query.OrderBy(p => p.Named).PageAsync(9, null, Token)).Items.Count);
     }
 
     private sealed class ReleasedNode : ServerProcess

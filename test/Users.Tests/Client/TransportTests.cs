@@ -100,7 +100,7 @@ public sealed class TransportTests : IDisposable
     [InlineData("eu", "us", false, "one")]
     [InlineData(null, "us", false, "one")]
     [InlineData(null, null, null, "one")]
-    [InlineData(null, "us", null, "two")] // nodes of 0.5.0 do not say where the replicas are
+    [InlineData(null, "us", null, "one")] // nodes before 0.6.0 do not say where the replicas are
     [InlineData("eu", "us", null, "one")]
     public async Task An_increment_without_an_answer_goes_elsewhere_only_if_it_reaches_the_same_region(
         string? first,

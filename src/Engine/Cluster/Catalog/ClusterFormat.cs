@@ -13,7 +13,7 @@ internal sealed record ClusterFormat(int RecordFormat)
     public const string Key = MetaRows.NodePrefix;
 
     /// <summary>The format of the last release. Nodes before it do not work with this one.</summary>
-    public const int Oldest = NodeRow.FormatOf050;
+    public const int Oldest = NodeRow.FormatOf060;
 
     /// <summary>Release 0.3.0 fails at this value and shows its name. Earlier ones miss a node's members.</summary>
     public IReadOnlyDictionary<string, bool> Settings { get; init; } =

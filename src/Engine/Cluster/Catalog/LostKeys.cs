@@ -19,7 +19,7 @@ internal static class LostKeys
         KeyspaceDescriptor gone,
         Timestamp now
     ) =>
-        gone.Name.StartsWith("system.", StringComparison.Ordinal) || !view.AllNodesKnow(NodeRow.FormatOf060)
+        gone.Name.StartsWith("system.", StringComparison.Ordinal)
             ? []
             : [MetaChange.Put(MetaRows.DeletedKeyspacesKey, view.DeletedKeyspaces.With(gone.Name, now))];
 

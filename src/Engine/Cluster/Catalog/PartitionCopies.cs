@@ -33,10 +33,7 @@ internal static class PartitionCopies
     /// If a region loses replicas, a majority of the new set may consist only of replicas that have missed a write.
     /// Otherwise there are none, because every such majority has a newcomer or a replica of the write's majority.
     /// </summary>
-    /// <remarks>
-    /// A node that is gone is left out while every majority of its region has another one. So is a node of 0.5.0,
-    /// which does not report its comparisons.
-    /// </remarks>
+    /// <remarks>A node that is gone is left out while every majority of its region has another one.</remarks>
     public static ReplicaDescriptor[] StayersToCompare(CatalogSnapshot snapshot, RangeDescriptor range)
     {
         if (snapshot.FindMove(range.Id)?.Incoming is not { } incoming || EventualFaults.ShrinkAtOnce)
@@ -47,9 +44,7 @@ internal static class PartitionCopies
         if (!shrinks)
             return [];
         ReplicaDescriptor[] stayers = [.. incoming.Intersect(range.Replicas)];
-        return Array.FindAll(HasEnoughLeft(snapshot, range) ? There(snapshot, stayers) : stayers, replica =>
-            snapshot.FindNode(replica.Node) is not { RecordFormat: < NodeRow.FormatOf060 }
-        );
+        return HasEnoughLeft(snapshot, range) ? There(snapshot, stayers) : stayers;
     }
 
     /// <summary>

@@ -14,8 +14,7 @@ internal static class ReserveRules
     /// <param name="catalog">The catalog's own row after the write.</param>
     /// <param name="changes">The other rows.</param>
     public static bool MayUseReserve(CatalogSnapshot based, CatalogRow catalog, IEnumerable<MetaChange> changes) =>
-        based.AllNodesKnow(NodeRow.FormatOf060)
-        && catalog.NextRangeId == based.Catalog.NextRangeId // new ranges need room, whatever else the write does
+        catalog.NextRangeId == based.Catalog.NextRangeId // new ranges need room, whatever else the write does
         && changes.Any(change => FreesOrFinishes(based, change));
 
     private static bool FreesOrFinishes(CatalogSnapshot based, MetaChange change) =>

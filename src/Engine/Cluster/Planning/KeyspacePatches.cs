@@ -32,7 +32,6 @@ internal static class KeyspacePatches
             )
         )
             throw Failed(ErrorCode.Forbidden, $"keyspace '{name}' belongs to the system");
-        RequireKnown(snapshot, patch.Backups);
         var changed = existing with
         {
             Backups = patch.Backups ?? existing.Backups,
@@ -44,7 +43,7 @@ internal static class KeyspacePatches
             Generation = existing.Generation + 1,
         };
         if (patch.SplitKeys is { } splitKeys)
-            changed = WithSplitKeys(snapshot, changed, splitKeys);
+            changed = WithSplitKeys(changed, splitKeys);
         if ((existing.IsSystem ? RegionRules.Check(changed) : KeyspaceRules.Check(changed)) is { } invalid)
             throw new GrainDbException(invalid);
         IndexRows.RequireOneRule(changed);
@@ -68,14 +67,6 @@ internal static class KeyspacePatches
                     + $"an eventual keyspace cannot have fewer replicas than now, {existing.ReplicationFactor}"
             )
             : changed;
-    }
-
-    /// <summary>An earlier node would drop the setting, and continue a backup without keys as if it had them.</summary>
-    /// <exception cref="GrainDbException">Not all nodes know the setting.</exception>
-    public static void RequireKnown(CatalogSnapshot snapshot, KeyspaceBackups? backups)
-    {
-        if (backups is not (null or KeyspaceBackups.Always) && !snapshot.AllNodesKnow(NodeRow.FormatOf060))
-            throw Failed(ErrorCode.Unavailable, "backups can be set when all nodes run 0.6.0 or later");
     }
 
     /// <summary>
@@ -103,11 +94,7 @@ internal static class KeyspacePatches
             : keyspace;
     }
 
-    private static KeyspaceDescriptor WithSplitKeys(
-        CatalogSnapshot snapshot,
-        KeyspaceDescriptor keyspace,
-        IReadOnlyList<byte[]> splitKeys
-    )
+    private static KeyspaceDescriptor WithSplitKeys(KeyspaceDescriptor keyspace, IReadOnlyList<byte[]> splitKeys)
     {
         if (keyspace.Family == KeyspaceFamily.Eventual)
             throw Failed(
@@ -125,9 +112,6 @@ internal static class KeyspacePatches
                 $"splitKeys has {splitKeys.Count} keys; the limit is {KeyspaceLimits.MaxPartitions - 1}"
             );
 
-        // An earlier node would drop the digest when it writes the row, and would not split at the new keys.
-        if (!snapshot.AllNodesKnow(NodeRow.FormatOf060))
-            throw Failed(ErrorCode.Unavailable, "splitKeys can be changed when all nodes run 0.6.0 or later");
         return keyspace with
         {
             SplitKeys = splitKeys,

@@ -112,9 +112,6 @@ internal static class KeyspacePlans
             .Where(node => !isUp(node) && !snapshot.IsGone(node) && !silent.Contains(snapshot.RegionOf(node)));
         foreach (var node in leaving.Count > 0 ? down : [])
             yield return $"Node {node} does not answer. The change waits until it answers or counts as lost.";
-        if (leaving.Count > 0 && !snapshot.AllNodesKnow(NodeRow.FormatOf060))
-            yield return "Some nodes run 0.5.0. Until the operation is done, a read can miss writes that mostly the "
-                + "leaving regions have. Finish the upgrade first to avoid that.";
     }
 
     private static int Copies(KeyspaceMove move) => move.To.Count + move.NewReaders.Count;

@@ -26,7 +26,6 @@ internal static class MergeRules
             || snapshot.FindActive(range.Keyspace) is not { Keyspace.Family: KeyspaceFamily.Strong } map
             || SystemNames.HasOwnData(range.Keyspace)
             || IsFixedStart(map.Keyspace, end)
-            || !snapshot.AllNodesKnow(NodeRow.FormatOf060) // earlier nodes do not report a full disk
         )
             return null;
         var taker = map.Find(end);

@@ -240,9 +240,6 @@ internal sealed record RestorePlan(
             Name = name ?? saved.Name,
             ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor,
             RestoredTo = at,
-
-            // A node of 0.5.0 would continue a part without keys as if it had them all.
-            Backups = snapshot.AllNodesKnow(NodeRow.FormatOf060) ? saved.Backups : null,
         };
         if (
             (SystemKeyspaces.IsBackedUp(saved.Name) ? RegionRules.Check(target) : KeyspaceRules.Check(target)) is

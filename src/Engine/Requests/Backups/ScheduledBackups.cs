@@ -96,8 +96,7 @@ internal sealed class ScheduledBackups(
             time.GetUtcNow()
         );
 
-        // A node of 0.5.0 prunes without the inventory, so its deletions would count as losses.
-        if (before.AllNodesKnow(NodeRow.FormatOf060) && !await TryRecordAsync(before, inventory, stopping))
+        if (!await TryRecordAsync(before, inventory, stopping))
             return;
         var deleted = 0;
         foreach (var backup in expired)

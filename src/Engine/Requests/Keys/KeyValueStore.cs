@@ -275,12 +275,6 @@ internal sealed class KeyValueStore(
                     return new(ScanResult.Failed(KeyRoute.NoKeyspace(keyspace)));
                 if ((KeyRoute.CheckFamily(map) ?? failovers.CheckSnapshot(snapshot, map, query.AsOf)) is { } failure)
                     return new(ScanResult.Failed(failure));
-                if (
-                    values is not null
-                    && !snapshot.AllNodesKnow(NodeRow.FormatOf060)
-                    && QueryParser.CheckLimitsOf050(values) is { } tooLarge
-                )
-                    return new(ScanResult.Failed(tooLarge));
                 if (!query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo)
                     return ScanRestoredAsync(map, query, page => ReadAsync(map, page));
                 if (query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf))

@@ -60,11 +60,7 @@ internal sealed class Coordinators(
         }
 
         if (!cancellationToken.IsCancellationRequested)
-            return begun with
-            {
-                TakesWrites = true,
-                TakesClaimOptions = catalog.Current?.AllNodesKnow(NodeRow.FormatOf060) == true,
-            };
+            return begun with { TakesWrites = true, TakesClaimOptions = true };
         await open.AnswerAsync(new(begun.Id, CoordinatorVerb.Rollback), budget.Left);
         throw new OperationCanceledException(cancellationToken);
     }

@@ -26,12 +26,10 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
         };
 
     /// <summary>
-    /// Whether an index may serve an order whose first field has the other direction. A node of 0.5.0 sorts such an
-    /// order, and could not continue from a position in the index.
+    /// Whether an index may serve an order whose first field has the other direction. A query that has begun by sorting
+    /// goes on sorting, because its cursor is no position in an index. Nodes of 0.5.0 sorted every such order.
     /// </summary>
-    public bool MayMixDirections { get; init; }
-
-    public bool HasRanks => Array.Exists(Order, each => each.Ranks is not null);
+    public bool MayMixDirections => Request.From is not { IsSorted: true };
 
     /// <summary>The keys of one pass. One more shows that an order has too many, if they all match.</summary>
     public int MaxKeys => QueryLimits.MaxExaminedKeys + (Order is [] ? 0 : 1);
@@ -88,9 +86,8 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
             return "No index can span several rules of the regions. Use a prefix that lies under one.";
         if (Order.Length > QueryLimits.MaxIndexFields || !IndexOrder.CanHave(this))
             return $"An index orders by up to {QueryLimits.MaxIndexFields} fields. Only the first can have ranks, "
-                + "as the names of an enum do, or another direction than the rest"
-                + (MayMixDirections ? "" : " once all nodes run 0.6.0")
-                + ". Order so, or add a condition that leaves fewer matches.";
+                + "as the names of an enum do, or another direction than the rest. "
+                + "Order so, or add a condition that leaves fewer matches.";
         var fields = Order.Select(each => each.Field).ToList();
         foreach (
             var each in Where.Required.Where(each => each.Tests.Any(test => test.Kind is TestKind.Eq or TestKind.In))

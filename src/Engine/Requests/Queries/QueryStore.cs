@@ -57,16 +57,6 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
                 ? known
                 : await RefreshAsync(budget, cancellationToken);
         var query = ParsedQuery.Of(request);
-
-        // The ranges read the order too, and one of 0.5.0 would fail on its ranks.
-        if (query.HasRanks && !IsUpgraded(view) && !IsUpgraded(view = await RefreshAsync(budget, cancellationToken)))
-            throw new GrainDbException(
-                Failure.NotApplied(
-                    ErrorCode.Unavailable,
-                    "an order can have ranks, as the names of an enum do, when all nodes run 0.6.0 or later"
-                )
-            );
-        query = query with { MayMixDirections = request.From is { } last ? !last.IsSorted : IsUpgraded(view) };
         var (map, page) = (
             RequireKeyspace(view, request.Keyspace),
             new QueryPage(query, context, budget, cancellationToken)
@@ -102,8 +92,6 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
             )),
         };
     }
-
-    private static bool IsUpgraded(CatalogSnapshot view) => view.AllNodesKnow(NodeRow.FormatOf060);
 
     private static bool Knows(CatalogSnapshot view, QueryRequest request) =>
         view.FindActive(request.Keyspace) is { } map

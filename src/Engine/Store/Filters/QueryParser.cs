@@ -25,10 +25,6 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
 
     private int _conditions;
 
-    /// <summary>The searches that count as one with another, and the deepest level.</summary>
-    private int _joined,
-        _levels;
-
     /// <summary>Whether it has read something that release 0.4.0 refuses.</summary>
     public bool HasNews { get; private set; }
 
@@ -44,21 +40,6 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
         var parser = new QueryParser(isStored: true);
         _ = parser.ReadIndex(index.Fields);
         return parser.HasNews;
-    }
-
-    /// <summary>Null unless a node of 0.5.0 would fail on the size of a valid condition.</summary>
-    public static Failure? CheckLimitsOf050(ValueFilter filter)
-    {
-        var parser = For(filter);
-        _ = parser.ReadCondition(filter.Where);
-        var conditions = parser._conditions + parser._joined;
-        return conditions <= QueryLimits.MaxConditionsOf050 && parser._levels <= QueryLimits.MaxLevelsOf050
-            ? null
-            : Failure.NotApplied(
-                ErrorCode.InvalidRequest,
-                $"$.where has {conditions} conditions in {parser._levels} levels; the limit is "
-                    + $"{QueryLimits.MaxConditionsOf050} in {QueryLimits.MaxLevelsOf050} until all nodes run 0.6.0."
-            );
     }
 
     public Condition ReadCondition(byte[]? json) =>
@@ -135,7 +116,6 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
             return ReadComparison(part, members);
         if (level == QueryLimits.MaxLevels)
             throw part.Wrong($"is deeper than {QueryLimits.MaxLevels} levels, which is the limit");
-        _levels = Math.Max(_levels, level + 1);
         if (word is null)
         {
             HasNews = true;
@@ -153,7 +133,6 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
         // C# needs 17 searches to tell whether a time has a zone.
         if (word == "and" || Comparison.OfSearches(parts) is not { } searches)
             return new Junction(word == "and", [.. written.Zip(parts, Count)]);
-        _joined += parts.Length - 1;
         return searches;
     }
 

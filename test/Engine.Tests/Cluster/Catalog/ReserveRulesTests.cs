@@ -96,15 +96,6 @@ public sealed class ReserveRulesTests
     public void A_write_that_adds_ranges_may_not_use_it() =>
         Assert.False(ReserveRules.MayUseReserve(Snapshot, Snapshot.Catalog with { NextRangeId = 99 }, [Hiding]));
 
-    [Fact]
-    public void No_write_asks_for_it_beside_a_node_of_the_last_release()
-    {
-        var old = Snapshot.FindNode("eu3")! with { RecordFormat = NodeRow.FormatOf050 };
-        _catalog.Write(MetaChange.Put(MetaRows.NodeKey(old.Name), old));
-
-        Assert.False(ReserveRules.MayUseReserve(Snapshot, Snapshot.Catalog, [Hiding]));
-    }
-
     private static MetaChange Backup(bool isScheduled, BackupJobState state)
     {
         var (at, now) = (new Timestamp(1), DateTimeOffset.UnixEpoch);

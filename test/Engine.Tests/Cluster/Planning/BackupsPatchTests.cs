@@ -1,4 +1,3 @@
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
@@ -27,14 +26,6 @@ public sealed class BackupsPatchTests
     [Fact]
     public void Only_an_eventual_keyspace_can_be_left_to_full_backups() =>
         Assert.Equal(ErrorCode.UnsupportedForFamily, RefusalOf(KeyspaceBackups.Full));
-
-    [Fact]
-    public void The_setting_waits_for_the_last_node_of_an_earlier_release()
-    {
-        _catalog.Write(_catalog.Snapshot.FindNode("eu3")! with { RecordFormat = NodeRow.FormatOf050 });
-
-        Assert.Equal(ErrorCode.Unavailable, RefusalOf(KeyspaceBackups.Never));
-    }
 
     private KeyspaceDescriptor Patch(KeyspaceBackups backups) =>
         KeyspacePatches.Apply(_catalog.Snapshot, "shop", new(Retention: null) { Backups = backups });

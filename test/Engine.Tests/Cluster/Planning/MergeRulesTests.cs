@@ -40,7 +40,6 @@ public sealed class MergeRulesTests
         Assert.Equal([null, "h", "p", null, null], ((string[])["a", "d", "h", "p", "t"]).Select(TakerOf));
 
     [Theory]
-    [InlineData("a node of the last release")]
     [InlineData("the range moves")]
     [InlineData("the next range moves")]
     [InlineData("the next range is being split")]
@@ -53,13 +52,6 @@ public sealed class MergeRulesTests
         _catalog.Write(
             reason switch
             {
-                "a node of the last release" => MetaChange.Put(
-                    MetaRows.NodeKey("eu3"),
-                    Snapshot.FindNode("eu3")! with
-                    {
-                        RecordFormat = NodeRow.FormatOf050,
-                    }
-                ),
                 "the range moves" => Move(range),
                 "the next range moves" => Move(next),
                 "the next range is being split" => MetaChange.Put(MetaRows.SplitKey(next.Id), Plan("k")),

@@ -28,7 +28,6 @@ public sealed class PartitionMovesTests
         string[]? lost = null,
         string[]? copies = null,
         long? comparedUnder = null,
-        int format = NodeRow.CurrentRecordFormat,
         params ReplicaDescriptor[] complete
     )
     {
@@ -59,7 +58,7 @@ public sealed class PartitionMovesTests
                         MetaRows.Encode(
                             new NodeRow($"node{i}", Guid.NewGuid(), RegionOf(i), 1, NodeState.Active, null)
                             {
-                                RecordFormat = format,
+                                RecordFormat = NodeRow.CurrentRecordFormat,
                             }
                         )
                     )
@@ -143,13 +142,12 @@ public sealed class PartitionMovesTests
     }
 
     [Fact]
-    public void A_region_leaves_without_the_comparison_of_a_lost_node_or_of_one_of_the_last_release()
+    public void A_region_leaves_without_the_comparison_of_a_lost_node()
     {
         var (joint, local) = (To("node1", "node2") with { Incoming = [On(1), On(2)] }, (string[])["local"]);
 
         Assert.NotNull(Next(joint, lost: ["node2"], local, comparedUnder: 7, complete: On(1)).Range);
         Assert.Equal((null, null), Next(joint, lost: ["node1", "node2"], local));
-        Assert.NotNull(Next(joint, copies: local, format: NodeRow.FormatOf050).Range);
     }
 
     [Fact]

@@ -71,17 +71,6 @@ public sealed class SplitKeysPatchTests
         Assert.Equal(code, Assert.Throws<GrainDbException>(() => Patch(name, keys)).Failure.Code);
     }
 
-    [Fact]
-    public void They_cannot_change_beside_a_node_of_the_last_release()
-    {
-        var old = _catalog.Snapshot.FindNode("eu3")! with { RecordFormat = NodeRow.FormatOf050 };
-        _catalog.Write(MetaChange.Put(MetaRows.NodeKey(old.Name), old));
-
-        var refusal = Assert.Throws<GrainDbException>(() => Patch("shop", "d")).Failure;
-
-        Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refusal.Code, refusal.Outcome));
-    }
-
     private static byte[][] Keys(string keys) =>
         [.. keys.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Encoding.UTF8.GetBytes)];
 

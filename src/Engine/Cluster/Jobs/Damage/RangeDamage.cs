@@ -124,20 +124,12 @@ internal sealed class RangeDamage(
             8
         );
 
-    private static IEnumerable<string> Warn(
-        CatalogSnapshot snapshot,
-        RangeDescriptor range,
-        List<LostGap> taken,
-        int all
-    )
+    private static IEnumerable<string> Warn(RangeDescriptor range, List<LostGap> taken, int all)
     {
         if (taken is [])
             yield break;
         yield return "The keys of these intervals that cannot be read are lost, with their older versions. "
             + "Later writes stay.";
-        if (!snapshot.AllNodesKnow(NodeRow.FormatOf060))
-            yield return "Nodes of 0.5.0 do not learn of the loss: their change feeds go on, and their incremental "
-                + "backups have the keys' older values. Take the next backup at an upgraded node.";
         foreach (var reason in taken.SelectMany(each => each.Reasons).Distinct(StringComparer.Ordinal))
             yield return $"{char.ToUpperInvariant(reason[0])}{reason[1..]}.";
         foreach (var warning in SystemNames.HasEntries(range.Keyspace) ? [] : LossWarnings.OfGivenUpKeys)
@@ -174,10 +166,7 @@ internal sealed class RangeDamage(
         Planned Plan(RangeDescriptor range, LostGap[] lost, ReplicaDescriptor decider)
         {
             var taken = TakeFirst(lost);
-            return new(
-                new(DigestOf(range.Id, taken), range, taken, [.. Warn(snapshot, range, taken, lost.Length)]),
-                decider
-            );
+            return new(new(DigestOf(range.Id, taken), range, taken, [.. Warn(range, taken, lost.Length)]), decider);
         }
     }
 

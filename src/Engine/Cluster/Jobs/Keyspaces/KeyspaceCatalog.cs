@@ -450,7 +450,6 @@ internal sealed class KeyspaceCatalog(
                 ErrorCode.InvalidRequest,
                 $"the database has {KeyspaceLimits.MaxKeyspaces} keyspaces, which is the limit"
             );
-        KeyspacePatches.RequireKnown(snapshot, keyspace.Backups);
         var region = RegionRules.RegionForNew(snapshot, keyspace.Name, nodes.Region);
         var factor = FactorIn(snapshot, keyspace, region);
         clock.TryReceive(snapshot.Version); // behind the deletion of an earlier keyspace of the name
