@@ -5,6 +5,9 @@ namespace GrainDb.Engine.Time;
 /// </summary>
 internal interface IScheduler
 {
+    /// <summary>Runs long work in slices. The nodes of a process share it, as they share its processors.</summary>
+    Lane Lane { get; }
+
     /// <summary>Runs work that may wait for the disk, and for which nobody waits.</summary>
     void Schedule(Action work);
 

@@ -30,6 +30,7 @@ internal sealed class ReplicaParts
             FoundDamage = damage => NodeStorageLog.DamagedRun(logger, damage.Message),
             Failed = exception => TellRunFailure(logger, exception),
             Blocking = scheduler.Block,
+            Lane = scheduler.Lane,
         };
         Opener = new(node, host.Storage, host.Bounds, Storage, host.Clock, Memory, Runs, Turns, logger);
         Copies = new(node, Storage, time, host.Log<DiskWatch>());

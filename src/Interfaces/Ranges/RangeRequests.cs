@@ -133,6 +133,13 @@ public sealed record RangeScan(
     /// </summary>
     [Id(14)]
     public byte[][]? Keys { get; init; }
+
+    /// <summary>
+    /// After this time a long page ends with the rows that it has; null for no limit. A page always passes some keys
+    /// first, so a scan that follows its cursor ends. Nodes before 0.7.0 ignore it.
+    /// </summary>
+    [Id(15)]
+    public TimeSpan? Patience { get; init; }
 }
 
 /// <summary>An interval of the user's keys.</summary>

@@ -19,7 +19,7 @@ internal static class TinyBounds
         var tiny = new TinyValues(random);
         profile = profile with
         {
-            Capacity = Draw(profile.Capacity, tiny),
+            Capacity = Draw(profile.Capacity, tiny) with { SliceRows = 1 },
             MaxResolutions = tiny.Or(profile.MaxResolutions, most: 8),
         };
         return profile.Scenario == Scenario.None ? WithSmallLogs(profile, tiny).WithCheckpoints() : profile;

@@ -8,6 +8,12 @@ namespace GrainDb.Simulation.Hosting;
 /// </summary>
 internal sealed class SimulatedScheduler(SimulatedProcess process, Func<TimeSpan> diskTime) : IScheduler
 {
+    /// <summary>The world's time at which the lane has done all its slices.</summary>
+    private long _laneFreeAt;
+
+    /// <summary>It has one thread, and each slice takes as long as a read from the disk.</summary>
+    public Lane Lane => field ??= new(RunInTurn, Post);
+
     public void Schedule(Action work) => process.World.Schedule(diskTime(), process, work);
 
     public async Task<T> RunAsync<T>(Func<T> work)
@@ -27,4 +33,11 @@ internal sealed class SimulatedScheduler(SimulatedProcess process, Func<TimeSpan
     public void Block(Action work) => work();
 
     public void Post(Action work) => process.Post(_ => work(), state: null);
+
+    private void RunInTurn(Action slice)
+    {
+        var now = process.World.Now;
+        _laneFreeAt = Math.Max(_laneFreeAt, now) + diskTime().Ticks;
+        process.World.Schedule(TimeSpan.FromTicks(_laneFreeAt - now), process, slice);
+    }
 }

@@ -101,7 +101,7 @@ public sealed partial class EventualReplica : IRunOwner
             // It is marked twice, because a comparison of the old tree may end the first mark.
             return await SealAsync(isSealed: true)
                 && await MarkForRepairAsync()
-                && await Options.Runs!.Walks.RunAsync(Rewrite)
+                && await Options.Runs!.Fetches.RunAsync(Rewrite)
                 && await MarkForRepairAsync();
         }
         finally

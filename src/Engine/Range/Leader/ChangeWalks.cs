@@ -99,24 +99,20 @@ internal sealed class ChangeWalks(Leadership leadership)
         if (selection.After >= selection.UpTo)
             return null;
         ChangeCursor? cursor = ChangeCursor.AtStart(interval.Start);
-        for (var slices = 1; cursor is { } at; slices++)
+        await using var walk = new SlicedWalk(_replica);
+        while (cursor is { } at)
         {
+            await walk.NextTurnAsync();
             cancellationToken.ThrowIfCancellationRequested();
-            ValueTask<Failure?> walking;
             lock (_replica.Gate)
             {
                 if (CheckReadable(selection.After) is { } refused)
                     return refused;
-                walking = _replica.WalkAsync(
-                    versions => cursor = versions.Changes(at, interval.End, selection),
-                    isLong: true
-                );
+                walk.Begin(versions => cursor = versions.Changes(at, interval.End, selection));
             }
 
-            if (await walking is { } unread)
+            if (await walk.EndAsync() is { } unread)
                 return unread;
-            if (slices % SnapshotReading.SlicesPerYield == 0)
-                await Task.Yield();
         }
 
         return null;

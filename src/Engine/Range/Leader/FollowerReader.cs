@@ -92,14 +92,15 @@ public sealed class FollowerReader(
     public async ValueTask<ScanResult> ScanAsync(RangeScan request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var page = new ScanPage(request, descriptor, partitioning);
+        var page = new ScanPage(request, descriptor, partitioning, acceptor.Replica.Options.Capacity, acceptor.Time);
         var at = request.AsOf;
         if (request.MayReadEarlier && acceptor.Applier.NewestSnapshot < at)
             at = Timestamp.Zero;
-        for (var slices = 1; ; slices++)
+        await using var walk = new SlicedWalk(acceptor.Replica, page.SlicesAtOnce);
+        while (true)
         {
+            await walk.NextTurnAsync();
             TimeSpan? staleness;
-            ValueTask<Failure?> walking;
             var isMore = false;
             lock (acceptor.Replica.Gate)
             {
@@ -116,12 +117,10 @@ public sealed class FollowerReader(
                     { } failure
                 )
                     return ScanResult.Failed(failure);
-                walking = acceptor.Replica.WalkAsync(versions =>
-                    isMore = SnapshotReading.ScanSlice(versions, page, at)
-                );
+                walk.Begin(versions => isMore = page.ReadSlice(versions, at));
             }
 
-            if (await walking is { } unread)
+            if (await walk.EndAsync() is { } unread)
                 return ScanResult.Failed(unread);
             if (!isMore || !page.Sift())
             {
@@ -136,9 +135,6 @@ public sealed class FollowerReader(
                     Staleness = staleness,
                 };
             }
-
-            if (slices % SnapshotReading.SlicesPerYield == 0)
-                await Task.Yield();
         }
     }
 

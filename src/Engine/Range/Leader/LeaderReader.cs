@@ -125,17 +125,24 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     public async ValueTask<ScanResult> ScanAsync(RangeScan request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var page = new ScanPage(request, _descriptor, leadership.Options.Partitioning);
+        var page = new ScanPage(
+            request,
+            _descriptor,
+            leadership.Options.Partitioning,
+            _replica.Options.Capacity,
+            leadership.Options.Time
+        );
         var deadline = leadership.IntentDeadline();
         var (at, arrived, uncertain) = (request.AsOf, Timestamp.Zero, Timestamp.Zero);
-        for (var slices = 1; ; slices++)
+        await using var walk = new SlicedWalk(_replica, page.SlicesAtOnce);
+        while (true)
         {
+            await walk.NextTurnAsync();
             Task ready;
-            var walking = default(ValueTask<Failure?>);
             var isMore = true;
             lock (_replica.Gate)
             {
-                if (slices == 1)
+                if (arrived.IsZero)
                     leadership.Requests.Count(request.Start);
                 if (TryChooseSnapshot(at, out var chosen, out ready) is { } failure)
                     return ScanResult.Failed(failure);
@@ -164,20 +171,16 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 {
                     at = chosen;
                     var window = NoteReader(request.Reader, at);
-                    walking = _replica.WalkAsync(versions =>
-                        isMore = ScanSlice(versions, page, at, window, ref uncertain)
-                    );
+                    walk.Begin(versions => isMore = ScanSlice(versions, page, at, window, ref uncertain));
                 }
             }
 
-            if (await walking is { } unread)
+            if (await walk.EndAsync() is { } unread)
                 return ScanResult.Failed(unread);
             if (!isMore || !page.Sift())
                 break;
 
             await ready;
-            if (slices % SnapshotReading.SlicesPerYield == 0)
-                await Task.Yield();
         }
 
         if (await leadership.ConfirmReadAsync(at) is { } unconfirmed)
@@ -215,7 +218,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         var versions = new List<MvccVersion>();
         Timestamp threshold;
         Timestamp? arrived = null;
-        ValueTask<Failure?> walking;
+        await using var walk = new SlicedWalk(_replica);
         while (true)
         {
             Task resolved;
@@ -234,9 +237,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 )
                 {
                     threshold = ThresholdOf(request.Key.Span);
-                    walking = _replica.WalkAsync(all =>
-                        all.History(request.Key.Span, upTo, limit + 1, versions, changesOnly: true)
-                    );
+                    walk.Begin(all => all.History(request.Key.Span, upTo, limit + 1, versions, changesOnly: true));
                     break;
                 }
 
@@ -247,7 +248,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             await resolved;
         }
 
-        if (await walking is { } unread)
+        if (await walk.EndAsync() is { } unread)
             return HistoryResult.Failed(unread);
         var hasMore = HistoryPage.Cut(versions, limit);
         if (!leadership.Log!.IsSurelyLeader && await leadership.ConfirmEpochAsync() is { } unconfirmed)
@@ -277,10 +278,11 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         var deadline = leadership.IntentDeadline();
         var rows = new List<MvccRow>();
         ExportPage? page = null;
+        await using var walk = new SlicedWalk(_replica, slicesAtOnce: 0); // each page is a slice of a long export
         while (page is null)
         {
+            await walk.NextTurnAsync();
             Task ready;
-            var walking = default(ValueTask<Failure?>);
             lock (_replica.Gate)
             {
                 leadership.Requests.Count();
@@ -302,23 +304,20 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 else if (isCommitted)
                 {
                     var threshold = ThresholdOf(request.Key);
-                    walking = _replica.WalkAsync(
-                        versions =>
+                    walk.Begin(versions =>
+                    {
+                        var next = versions.Export(request, _descriptor.End, VersionBlock.TargetBytes, rows);
+                        page = new()
                         {
-                            var next = versions.Export(request, _descriptor.End, VersionBlock.TargetBytes, rows);
-                            page = new()
-                            {
-                                NextKey = next?.Key ?? _descriptor.End,
-                                NextVersion = next?.Timestamp ?? Timestamp.Max,
-                                GcThreshold = threshold,
-                            };
-                        },
-                        isLong: true
-                    );
+                            NextKey = next?.Key ?? _descriptor.End,
+                            NextVersion = next?.Timestamp ?? Timestamp.Max,
+                            GcThreshold = threshold,
+                        };
+                    });
                 }
             }
 
-            if (await walking is { } unread)
+            if (await walk.EndAsync() is { } unread)
                 return ExportPage.Failed(unread);
 
             await ready;
@@ -491,7 +490,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     )
     {
         var (start, end) = (page.Start, page.End);
-        var isMore = SnapshotReading.ScanSlice(versions, page, at);
+        var isMore = page.ReadSlice(versions, at);
         if (window is not var (limit, highest))
             return isMore;
 

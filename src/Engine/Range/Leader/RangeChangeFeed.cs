@@ -262,22 +262,19 @@ public sealed class RangeChangeFeed
     /// <summary>All requests that need the next expiries share this walk, so none depends on another.</summary>
     private async ValueTask FillExpiriesAsync()
     {
-        for (var slices = 1; ; slices++)
+        await using var walk = new SlicedWalk(_replica);
+        for (var isMore = true; isMore; )
         {
-            ValueTask<Failure?> walking;
-            var isMore = false;
+            await walk.NextTurnAsync();
             lock (_replica.Gate)
             {
                 if (_leadership.Refusal is not null)
                     return;
-                walking = _replica.WalkAsync(versions => isMore = versions.FillExpiries(), isLong: true);
+                walk.Begin(versions => isMore = versions.FillExpiries());
             }
 
-            if (await walking is not null || !isMore)
+            if (await walk.EndAsync() is not null)
                 return;
-
-            if (slices % SnapshotReading.SlicesPerYield == 0)
-                await Task.Yield();
         }
     }
 

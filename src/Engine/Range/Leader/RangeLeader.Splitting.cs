@@ -110,11 +110,7 @@ public sealed partial class RangeLeader
     {
         lock (_replica.Gate)
             return _replica.HasRuns
-                ? _replica.ReadAsync(
-                    _replica.Store.OpenView(),
-                    view => RunSplitting.Check(view.Layers, key),
-                    isLong: true
-                )
+                ? _replica.ReadAsync(_replica.Store.OpenView(), view => RunSplitting.Check(view.Layers, key))
                 : Task.FromResult<Failure?>(null);
     }
 

@@ -2,6 +2,8 @@ using GrainDb.Engine.Filters;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.State;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Queries;
@@ -18,23 +20,35 @@ internal sealed class ScanPage
     /// <summary>A page ends after this many examined versions, visible or not.</summary>
     private const int MaxExaminedVersions = 500_000;
 
-    /// <summary>The most single keys that are read while the gate is held.</summary>
-    private const int LookupsPerSlice = 128;
+    /// <summary>Finding a single key costs about as much as passing so many rows.</summary>
+    private const int RowsPerLookup = 4;
 
     private readonly KeyspacePartitioning _partitioning;
     private readonly List<MvccRow> _slice = [];
     private readonly RowSieve? _sieve;
+    private readonly int _sliceRows;
+    private readonly TimeBudget? _patience;
+    private int _bytesLeft;
+    private int _slices;
     private int _examined;
     private int _lookedUp;
     private MvccScanResult? _unsifted;
 
-    public ScanPage(RangeScan request, RangeDescriptor descriptor, KeyspacePartitioning partitioning)
+    public ScanPage(
+        RangeScan request,
+        RangeDescriptor descriptor,
+        KeyspacePartitioning partitioning,
+        RangeCapacity capacity,
+        TimeProvider time
+    )
     {
         Request = request;
         _partitioning = partitioning;
         (Start, End) = descriptor.Cut(request.Start, request.End);
-        BytesLeft = request.MaxBytes;
+        _bytesLeft = request.MaxBytes;
         _sieve = request.Values is { } values ? new(values) : null;
+        _sliceRows = capacity.SliceRows;
+        _patience = request.Patience is { } patience ? new(time, patience) : null;
     }
 
     public RangeScan Request { get; }
@@ -45,9 +59,14 @@ internal sealed class ScanPage
     /// <summary>The exclusive end of the rest; null for none.</summary>
     public byte[]? End { get; private set; }
 
-    public int BytesLeft { get; private set; }
-
-    public int SliceLimit { get; private set; }
+    /// <summary>
+    /// An indexer's lookups never wait in the lane, because queries wait for them. Only an indexer looks keys up
+    /// linearizably: a query has named its snapshot before, and takes the nearest replica.
+    /// </summary>
+    public int SlicesAtOnce =>
+        Request is { Keys: not null, Consistency.Level: ReadLevel.Linearizable }
+            ? int.MaxValue
+            : SlicedWalk.UsualSlicesAtOnce;
 
     public List<ScanItem> Items { get; } = [];
 
@@ -58,22 +77,25 @@ internal sealed class ScanPage
 
     private bool TakesAll => Request is { Filter: null, LeasedOnly: false, Values: null };
 
-    private bool IsFull => Items.Count >= Request.Limit || BytesLeft <= 0 || _sieve is { IsSpent: true };
+    private bool IsFull => Items.Count >= Request.Limit || _bytesLeft <= 0 || _sieve is { IsSpent: true };
+
+    /// <summary>A late page ends with what it has, so the lane does no work for which nobody waits any more.</summary>
+    private bool IsLate => _slices >= SlicesAtOnce && _patience is { IsOver: true };
 
     public DigestRow[]? ToDigest() => _sieve?.ToDigest();
 
-    public List<MvccRow> BeginSlice(int rows)
-    {
-        _slice.Clear();
-        SliceLimit = TakesAll ? Math.Min(rows, Request.Limit - Items.Count) : rows;
-        _slice.EnsureCapacity(Math.Min(SliceLimit, UsualRows));
-        return _slice;
-    }
-
-    /// <summary>Adds the rows of a slice to the page. Those of a query wait for <see cref="Sift"/>.</summary>
+    /// <summary>Adds a slice of rows to the page. Those of a query wait for <see cref="Sift"/>.</summary>
     /// <returns>Whether another slice may be needed.</returns>
-    public bool EndSlice(MvccScanResult slice)
+    public bool ReadSlice(IVersionWalks store, Timestamp at)
     {
+        _slices++;
+        if (Request.Keys is { } keys)
+            return LookUpSlice(store, keys, at);
+        var limit = TakesAll ? Math.Min(_sliceRows, Request.Limit - Items.Count) : _sliceRows;
+        var isKeysOnly = Request is { KeysOnly: true, Values: null };
+        _slice.Clear();
+        _slice.EnsureCapacity(Math.Min(limit, UsualRows));
+        var slice = store.Scan(new(Start, End, at, limit, _bytesLeft, Request.Reverse, isKeysOnly), _slice);
         if (_sieve is null)
             return AddSlice(slice);
         _unsifted = slice;
@@ -90,9 +112,10 @@ internal sealed class ScanPage
 
     /// <summary>Adds the rows of the next of <see cref="RangeScan.Keys"/>.</summary>
     /// <returns>Whether another slice is needed.</returns>
-    public bool LookUpSlice(IVersionWalks store, byte[][] keys, Timestamp at)
+    private bool LookUpSlice(IVersionWalks store, byte[][] keys, Timestamp at)
     {
-        for (var end = Math.Min(keys.Length, _lookedUp + LookupsPerSlice); _lookedUp < end && !IsFull; _lookedUp++)
+        var end = Math.Min(keys.Length, _lookedUp + Math.Max(1, _sliceRows / RowsPerLookup));
+        for (; _lookedUp < end && !IsFull; _lookedUp++)
         {
             if (store.Get(keys[_lookedUp], at) is { } version)
                 Take(new(keys[_lookedUp], version));
@@ -129,7 +152,7 @@ internal sealed class ScanPage
         else
             Start = resumeKey;
 
-        return !IsFull && _examined < MaxExaminedVersions;
+        return !IsFull && _examined < MaxExaminedVersions && !IsLate;
     }
 
     private bool TryAdd(MvccRow row)
@@ -144,7 +167,7 @@ internal sealed class ScanPage
     {
         var (contentType, value) = Request.KeysOnly ? ("", default) : StoredValue.Read(row.Version.Value);
         var lease = Request.KeysOnly ? null : StoredValue.ReadLease(row.Version.Value.Span);
-        BytesLeft -= row.Key.Length + value.Length;
+        _bytesLeft -= row.Key.Length + value.Length;
         if (Request.LeasedOnly && lease is null)
             return;
         Items.Add(

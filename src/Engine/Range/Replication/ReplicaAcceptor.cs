@@ -160,6 +160,8 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>Times and bounds.</summary>
     public ReplicationOptions Options => _options;
 
+    internal TimeProvider Time => _time;
+
     /// <summary>
     /// Promises to accept no lower epoch, unless another leader's lease is running. Durable when it returns. A trial
     /// promises nothing.

@@ -30,6 +30,9 @@ internal sealed record RangeCapacity
     /// <summary>The newest versions, which change feeds read without a walk over all.</summary>
     public int RecentChanges { get; init; } = RecentVersions.MaxVersions;
 
+    /// <summary>The most rows that a scan reads while it holds the gate, or in one turn of the lane.</summary>
+    public int SliceRows { get; init; } = 512;
+
     /// <summary>
     /// A factor for the times in which a leader keeps the versions that snapshots may be using: after a transaction's
     /// read, and after its election.

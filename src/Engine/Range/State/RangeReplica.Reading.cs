@@ -10,21 +10,7 @@ namespace GrainDb.Engine.State;
 /// <summary>Reads the replica's versions where that may need the disk.</summary>
 public sealed partial class RangeReplica
 {
-    /// <summary>
-    /// Walks over the versions as they are now: at once if all are in memory, and otherwise on a thread that may wait.
-    /// Call it with the gate, and await it without.
-    /// </summary>
-    /// <returns>Why the versions could not be read; null if they were.</returns>
-    internal ValueTask<Failure?> WalkAsync(Action<IVersionWalks> walk, bool isLong = false)
-    {
-        Debug.Assert(Gate.IsHeldByCurrentThread);
-        if (Store.HasLayers)
-            return new(ReadAsync(Store.OpenView(), walk, isLong));
-        walk(new TableWalks(Store.Table));
-        return default;
-    }
-
-    /// <summary>The same on this thread, which blocks. Call it without the gate.</summary>
+    /// <summary>Walks over the versions on this thread, which blocks. Call it without the gate.</summary>
     /// <param name="walk">Also gets the GC threshold.</param>
     internal T Walk<T>(Func<IVersionWalks, Timestamp, T> walk)
     {
@@ -58,21 +44,24 @@ public sealed partial class RangeReplica
     }
 
     /// <summary>Reads a view on a thread that may wait, and closes it.</summary>
-    internal Task<Failure?> ReadAsync(StoreView view, Action<StoreView> read, bool isLong = false) =>
-        (isLong ? Options.Runs!.Walks : Options.Runs!.Fetches).RunAsync(() =>
+    internal Task<Failure?> ReadAsync(StoreView view, Action<StoreView> read) =>
+        Options.Runs!.Fetches.RunAsync(() => TryRead(view, read));
+
+    /// <summary>Reads a view on this thread, which blocks, and closes it. Call it without the gate.</summary>
+    /// <returns>Why the versions could not be read; null if they were.</returns>
+    internal Failure? TryRead(StoreView view, Action<StoreView> read)
+    {
+        try
         {
-            try
-            {
-                using (view)
-                    read(view);
-                return null;
-            }
-            catch (Exception exception)
-                when (exception is WalCorruptionException or IOException or ObjectDisposedException)
-            {
-                return Unreadable(exception);
-            }
-        });
+            using (view)
+                read(view);
+            return null;
+        }
+        catch (Exception exception) when (exception is WalCorruptionException or IOException or ObjectDisposedException)
+        {
+            return Unreadable(exception);
+        }
+    }
 
     /// <summary>Reads the table under the gate if it has all versions, and otherwise a view outside the gate.</summary>
     internal T Read<T>(Func<MvccStore, T> inMemory, Func<StoreView, T> withRuns)

@@ -252,14 +252,15 @@ internal sealed class KeyValueStore(
         CancellationToken cancellationToken
     ) => ScanAsync(keyspace, query, values: null, consistency, timeout, cancellationToken);
 
-    /// <summary>The page also ends after half of the time.</summary>
+    /// <summary>The page also ends after half of the time. See <see cref="ScanPlan.IsBrief"/> for a brief one.</summary>
     public ValueTask<ScanResult> ScanAsync(
         string keyspace,
         ScanQuery query,
         ValueFilter? values,
         ReadConsistency consistency,
         TimeSpan timeout,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        bool isBrief = false
     )
     {
         var pageTime = new TimeBudget(time, timeout / 2);
@@ -287,9 +288,12 @@ internal sealed class KeyValueStore(
         );
 
         ValueTask<ScanResult> ReadAsync(KeyspaceMap map, ScanQuery page) =>
-            new ScanPlan(map, page, consistency, context, routing) { Values = values, PageTime = pageTime }.RunAsync(
-                cancellationToken
-            );
+            new ScanPlan(map, page, consistency, context, routing)
+            {
+                Values = values,
+                PageTime = pageTime,
+                IsBrief = isBrief,
+            }.RunAsync(cancellationToken);
     }
 
     /// <summary>

@@ -50,17 +50,21 @@ internal sealed class ReadRouting(
         if (!request.MayReadEarlier && !request.AsOf.IsZero)
             request = request with { Consistency = For(request.AsOf, request.Consistency) };
         var ofLeader = request.AsOf.IsZero ? request with { AsOf = present } : request;
-        return IsForLeader(range, request.Consistency, request.AsOf, request.Reader)
-            ? router.Leader(range.Id).ScanAsync(ofLeader)
-            : RouteAsync(
-                range,
-                request.Consistency,
-                node =>
-                    node == nodes.Self && IsOfIndex(range, request)
-                        ? scanOwn(range.Id, request)
-                        : nodes.ScanReplicaAsync(node, range.Id, request),
-                leader => leader.ScanAsync(ofLeader)
-            );
+        if (IsForLeader(range, request.Consistency, request.AsOf, request.Reader))
+            return router.Leader(range.Id).ScanAsync(ofLeader);
+
+        // A replica whose lane is busy must answer before the leader is asked, or both would do the same long work.
+        if (request.Patience > ReplicaTimeout / 2)
+            request = request with { Patience = ReplicaTimeout / 2 };
+        return RouteAsync(
+            range,
+            request.Consistency,
+            node =>
+                node == nodes.Self && IsOfIndex(range, request)
+                    ? scanOwn(range.Id, request)
+                    : nodes.ScanReplicaAsync(node, range.Id, request),
+            leader => leader.ScanAsync(ofLeader)
+        );
     }
 
     /// <summary>

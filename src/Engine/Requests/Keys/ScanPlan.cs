@@ -48,8 +48,11 @@ internal sealed class ScanPlan
     /// <summary>Of a query: its filter, whose number of keys is that of all ranges together.</summary>
     public ValueFilter? Values { get; init; }
 
-    /// <summary>When this time is over, the page ends after its present range, even if it is empty.</summary>
+    /// <summary>When this time is over, the page ends, even if it is empty.</summary>
     public TimeBudget? PageTime { get; init; }
+
+    /// <summary>Whether the page ends where a range would have to go on in its lane.</summary>
+    public bool IsBrief { get; init; }
 
     public async ValueTask<ScanResult> RunAsync(CancellationToken cancellationToken)
     {
@@ -176,6 +179,7 @@ internal sealed class ScanPlan
                 Consistency = _consistency,
                 MayReadEarlier = mayReadEarlier,
                 Reader = reader,
+                Patience = IsBrief ? TimeSpan.Zero : PageTime?.Left,
                 Values = Values is null ? null : Values with { MaxKeys = Values.MaxKeys - figures.Keys },
             };
             var page = await _ranges.ScanAsync(range, scan, present);
@@ -193,7 +197,7 @@ internal sealed class ScanPlan
                 bytes -= item.Key.Length + item.Value.Length;
 
             figures = figures.Plus(page.Figures);
-            if (page.ResumeKey is not null && Values is null)
+            if (page.ResumeKey is not null && (Values is null || IsBrief))
                 return Result(page.ResumeKey);
             var next = page.ResumeKey ?? (_query.Reverse ? range.Start : range.End);
             if (next is null || next.Length == 0)

@@ -202,21 +202,33 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
             IndexContext.CallTimeout,
             stopping
         );
-        foreach (var item in page.OrThrow().Items)
+        var items = page.OrThrow().Items;
+        for (var next = 0; next < items.Count; )
         {
             if (writer.IsFull)
-                await writer.CommitAsync(row.Reaching(map.RoutingKeyOf(item.Key).ToArray()), stopping);
-
-            writer.Replace(
-                widens ? index.Layout.EntriesOf(item.Key.Span, item.Value.Span, isWide: false) : [],
-                index.Layout.EntriesOf(item.Key.Span, item.Value.Span, widens || row.NarrowFrom is null)
-            );
+                await writer.CommitAsync(row.Reaching(map.RoutingKeyOf(items[next].Key).ToArray()), stopping);
+            next = await context.Nodes.Scheduler.Lane.RunAsync(() => AddEntries(next));
         }
 
         await writer.CommitAsync(row.Reaching(page.ResumeKey), stopping);
         _version = writer.Version;
         Publish(writer.Row.At(writer.SeenAt));
         return TimeSpan.Zero;
+
+        // Returns the first row that it has left for the next transaction.
+        int AddEntries(int next)
+        {
+            for (; next < items.Count && !writer.IsFull; next++)
+            {
+                var item = items[next];
+                writer.Replace(
+                    widens ? index.Layout.EntriesOf(item.Key.Span, item.Value.Span, isWide: false) : [],
+                    index.Layout.EntriesOf(item.Key.Span, item.Value.Span, widens || row.NarrowFrom is null)
+                );
+            }
+
+            return next;
+        }
     }
 
     private void Publish(IndexProgress progress)

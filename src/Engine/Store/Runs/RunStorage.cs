@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 
 namespace GrainDb.Engine.Runs;
@@ -36,8 +37,8 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
     /// <summary>For the reads of requests.</summary>
     public FetchQueue Fetches { get; } = new(schedule, maxRunning: 16);
 
-    /// <summary>For feeds, backups and snapshots, which read much and must not delay requests.</summary>
-    public FetchQueue Walks { get; } = new(schedule, maxRunning: 4);
+    /// <summary>For work that reads much, and must not delay requests. Without one, such work runs as they do.</summary>
+    public Lane? Lane { get; init; }
 
     public bool HasLastFlushSucceeded { get; private set; } = true;
 

@@ -41,7 +41,8 @@ internal sealed class RangeRig
         RangeCapacity? capacity = null,
         IdempotencyBounds? idempotency = null,
         RangeGrowth? growth = null,
-        bool lingers = false
+        bool lingers = false,
+        Lane? lane = null
     )
     {
         _growth = growth;
@@ -76,6 +77,7 @@ internal sealed class RangeRig
                 {
                     Sizes = DiskReplica.Sizes,
                     Cache = { FixedCapacity = 0 },
+                    Lane = lane,
                 },
             },
             disk,

@@ -24,7 +24,7 @@ internal static class GapPages
 
     public static async Task<GapPage> ReadAsync(RangeReplica replica, GapRequest request, TimeProvider time) =>
         await CatchesUpAsync(replica, request.Applied, time)
-            ? await replica.Options.Runs!.Walks.RunAsync(() => Read(replica, request))
+            ? await replica.Options.Runs!.Fetches.RunAsync(() => Read(replica, request))
             : Refuse("it lags behind");
 
     /// <summary>Waits a moment until a replica is loaded, and has applied a record.</summary>

@@ -199,7 +199,7 @@ internal sealed class ReplicaMending(RangeReplica replica, IReadOnlyList<GapPeer
                 : throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, Overtaken));
     }
 
-    private Task<T> RunAsync<T>(Func<T> work) => replica.Options.Runs!.Walks.RunAsync(work);
+    private Task<T> RunAsync<T>(Func<T> work) => replica.Options.Runs!.Fetches.RunAsync(work);
 
     private sealed record Moment(LayerStack Stack, StoreView View, MendingBasis Basis) : IDisposable
     {

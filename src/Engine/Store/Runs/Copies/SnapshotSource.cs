@@ -49,12 +49,15 @@ internal sealed class SnapshotSource : IDisposable
         }
     }
 
-    public async ValueTask<byte[]> ReadAsync(int index) =>
-        index == 0 || index > _sections.Length
-            ? Checkpoint.ReadBlock(Math.Max(0, index - _sections.Length))
-            : await _directory!.Storage.Walks.RunAsync(() =>
-                Encode(_sections[index - 1].File, _sections[index - 1].Section)
-            );
+    public async ValueTask<byte[]> ReadAsync(int index)
+    {
+        if (index == 0 || index > _sections.Length)
+            return Checkpoint.ReadBlock(Math.Max(0, index - _sections.Length));
+        var storage = _directory!.Storage;
+        return await (storage.Lane?.RunAsync(Read) ?? storage.Fetches.RunAsync(Read));
+
+        byte[] Read() => Encode(_sections[index - 1].File, _sections[index - 1].Section);
+    }
 
     public void Dispose()
     {

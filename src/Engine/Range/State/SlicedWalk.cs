@@ -1,0 +1,58 @@
+using System.Diagnostics;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
+
+namespace GrainDb.Engine.State;
+
+/// <summary>
+/// One walk over a replica's versions. Nobody knows beforehand how long a walk will be. So it does its first slices at
+/// once, like any request, and all further ones in the <see cref="Lane"/>. For each slice the owner awaits
+/// <see cref="NextTurnAsync"/>, calls <see cref="Begin"/> with the replica's gate, and awaits <see cref="EndAsync"/>
+/// without it.
+/// </summary>
+/// <param name="replica">The replica. The catalog has no lane, because every request may be waiting for it.</param>
+/// <param name="slicesAtOnce">How many slices it does outside the lane.</param>
+internal sealed class SlicedWalk(RangeReplica replica, int slicesAtOnce = SlicedWalk.UsualSlicesAtOnce)
+    : IAsyncDisposable
+{
+    /// <summary>Enough for a page of 1 000 rows.</summary>
+    public const int UsualSlicesAtOnce = 2;
+
+    private int _slices;
+    private Lane? _entered;
+    private (StoreView View, Action<IVersionWalks> Slice)? _unread;
+
+    /// <summary>Whether its next slice belongs into the lane.</summary>
+    public bool IsLong => _slices >= slicesAtOnce;
+
+    public Lane.Switch NextTurnAsync()
+    {
+        _entered = IsLong ? replica.Options.Runs?.Lane : null;
+        return _entered?.NextTurnAsync() ?? default;
+    }
+
+    /// <summary>Takes the versions as they are now. If all are in memory, the slice runs at once.</summary>
+    public void Begin(Action<IVersionWalks> slice)
+    {
+        Debug.Assert(replica.Gate.IsHeldByCurrentThread);
+        _slices++;
+        if (replica.Store.HasLayers)
+            _unread = (replica.Store.OpenView(), slice);
+        else
+            slice(new TableWalks(replica.Store.Table));
+    }
+
+    /// <summary>Runs the slice that was begun, if it may need the disk.</summary>
+    /// <returns>Why the versions could not be read; null if they were, or if no slice was begun.</returns>
+    public ValueTask<Failure?> EndAsync()
+    {
+        Debug.Assert(!replica.Gate.IsHeldByCurrentThread);
+        if (_unread is not var (view, slice))
+            return default;
+        _unread = null;
+        return _entered is null ? new(replica.ReadAsync(view, slice)) : new(replica.TryRead(view, slice));
+    }
+
+    public async ValueTask DisposeAsync() => await (_entered?.LeaveAsync() ?? default);
+}
