@@ -9,20 +9,7 @@ internal sealed class QueryParts
 {
     public QueryParts(NodeEnvironment host, ReplicaParts replicas, ControlParts control, RequestParts requests)
     {
-        Context = new(
-            control.Catalog,
-            host.Nodes,
-            control.Router,
-            requests.Keys,
-            requests.Lookups,
-            requests.SystemTransactions,
-            host.Clock,
-            host.Time
-        )
-        {
-            Batch = host.Bounds.IndexBatch,
-            MaxSortedMatches = host.Bounds.MaxSortedMatches,
-        };
+        Context = requests.Indexes;
         var entries = new IndexKeyspaces(control.Catalog, control.Keyspaces, host.Nodes, host.Log<IndexKeyspaces>());
         Store = new(
             Context,

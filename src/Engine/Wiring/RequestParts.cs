@@ -4,6 +4,7 @@ using GrainDb.Engine.Keys;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Participants;
+using GrainDb.Engine.Queries;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
@@ -61,7 +62,13 @@ internal sealed class RequestParts : IDisposable
         Leases = new(LeaseRanges, Refusals, homes, replicas.Memory, Context, host.Bounds.MaxLeaseKeys, time);
         LeaseDirectory = new(LeaseRanges, view, time);
         OneRequest = new(new(Context, view, router, host.OnTransactionAnswered), Refusals, Leases, time);
-        Transactions = new TransactionStore(Coordinators, Outcomes, Search, OneRequest);
+        Indexes = new(control.Catalog, nodes, router, Keys, Lookups, SystemTransactions, clock, time)
+        {
+            Batch = host.Bounds.IndexBatch,
+            MaxSortedMatches = host.Bounds.MaxSortedMatches,
+        };
+        var bulk = new BulkWrites(Indexes, host.Bounds.BulkWrites);
+        Transactions = new TransactionStore(Coordinators, Outcomes, Search, OneRequest, bulk);
     }
 
     public TransactionRegions Regions { get; }
@@ -103,6 +110,8 @@ internal sealed class RequestParts : IDisposable
     public LeaseDirectory LeaseDirectory { get; }
 
     public ClientTransactions OneRequest { get; }
+
+    public IndexContext Indexes { get; }
 
     public void Dispose() => Open.Stop();
 

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Queries;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -11,7 +12,8 @@ internal sealed class TransactionStore(
     Coordinators coordinators,
     TransactionOutcomes outcomes,
     TransactionSearch search,
-    ClientTransactions whole
+    ClientTransactions whole,
+    BulkWrites bulk
 ) : ITransactionStore
 {
     public Task<TransactionBegun> BeginAsync(
@@ -114,14 +116,18 @@ internal sealed class TransactionStore(
         CancellationToken cancellationToken
     ) => outcomes.CommitAsync(transaction, apiKeyId, idempotency, timeout, cancellationToken);
 
-    public Task<CommitResult> WriteAndCommitAsync(
+    public async Task<CommitResult> WriteAndCommitAsync(
         TransactionId transaction,
         string? apiKeyId,
         IReadOnlyList<TransactWrite> writes,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => outcomes.CommitAsync(transaction, apiKeyId, [.. writes], idempotency, timeout, cancellationToken);
+    )
+    {
+        var left = await bulk.WaitForIndexesAsync(writes, timeout, cancellationToken);
+        return await outcomes.CommitAsync(transaction, apiKeyId, [.. writes], idempotency, left, cancellationToken);
+    }
 
     public Task<Failure?> RollbackAsync(
         TransactionId transaction,
@@ -136,9 +142,13 @@ internal sealed class TransactionStore(
         CancellationToken cancellationToken
     ) => outcomes.RollbackAsync(transaction, apiKeyId, timeout, cancellationToken);
 
-    public ValueTask<TransactResult> TransactAsync(
+    public async ValueTask<TransactResult> TransactAsync(
         TransactRequest request,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => whole.RunAsync(request, timeout, cancellationToken);
+    )
+    {
+        var left = await bulk.WaitForIndexesAsync(request.Writes, timeout, cancellationToken);
+        return await whole.RunAsync(request, left, cancellationToken);
+    }
 }

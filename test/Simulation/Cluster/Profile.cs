@@ -120,7 +120,6 @@ internal sealed record Profile
 
     public TimeSpan DeadNodeTimeout { get; init; } = TimeSpan.MaxValue;
 
-    /// <summary>The product's pauses are as long as a whole run.</summary>
     /// <summary>
     /// The entries of an indexer's transaction; zero in a run without indexes, whose loops then rest.
     /// </summary>
@@ -128,6 +127,9 @@ internal sealed record Profile
 
     public int MaxSortedMatches { get; init; } = NodeBounds.Default.MaxSortedMatches;
 
+    public int BulkWrites { get; init; } = NodeBounds.Default.BulkWrites;
+
+    /// <summary>The product's pauses are as long as a whole run.</summary>
     public NodeBounds Bounds =>
         new()
         {
@@ -136,6 +138,7 @@ internal sealed record Profile
             MaxResolutions = MaxResolutions,
             MaxLeaseKeys = MaxLeaseKeys,
             IndexBatch = IndexBatch,
+            BulkWrites = BulkWrites,
             MaxSortedMatches = MaxSortedMatches,
             PauseBetweenReopenings = TimeSpan.FromMilliseconds(100),
             PauseBetweenRebuilds = TimeSpan.FromMilliseconds(500),

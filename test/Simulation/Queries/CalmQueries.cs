@@ -23,24 +23,24 @@ internal sealed class CalmQueries : IDisposable
 
     /// <param name="seed">Of the cluster.</param>
     /// <param name="maxSortedMatches">The limit of an order without an index.</param>
-    /// <param name="partitions">The keys have one replica in each of so many ranges.</param>
-    public CalmQueries(int seed, int maxSortedMatches = QueryLimits.MaxSortedMatches, int partitions = 2)
+    /// <param name="partitions">The keys have one replica in each of so many ranges; with zero in one sorted range.</param>
+    /// <param name="change">Changes the cluster's profile.</param>
+    public CalmQueries(
+        int seed,
+        int maxSortedMatches = QueryLimits.MaxSortedMatches,
+        int partitions = 2,
+        Func<Profile, Profile>? change = null
+    )
     {
-        Cluster = new(
-            new(seed, Trace.None),
-            Profile.WithUsualTimes(3) with
-            {
-                IndexBatch = 100,
-                MaxSortedMatches = maxSortedMatches,
-            }
-        );
+        var profile = Profile.WithUsualTimes(3) with { IndexBatch = 100, MaxSortedMatches = maxSortedMatches };
+        Cluster = new(new(seed, Trace.None), change?.Invoke(profile) ?? profile);
         Cluster.Create(
             RequestHistory.Keyspace with
             {
                 ReplicationFactor = 1,
                 Retention = Retention,
-                Partitioning = KeyspacePartitioning.Hash,
-                Partitions = partitions,
+                Partitioning = partitions == 0 ? KeyspacePartitioning.Range : KeyspacePartitioning.Hash,
+                Partitions = partitions == 0 ? RequestHistory.Keyspace.Partitions : partitions,
                 SplitKeys = [],
             }
         );
@@ -90,6 +90,13 @@ internal sealed class CalmQueries : IDisposable
 
     public void CreateIndex(string fields, string name = "index")
     {
+        BeginIndex(fields, name);
+        Cluster.AwaitJobs();
+    }
+
+    /// <summary>Defines an index, and does not wait for its build.</summary>
+    public void BeginIndex(string fields, string name = "index")
+    {
         var index = new IndexDefinition(name, [], [], $"[{fields}]".Replace('\'', '"'));
         Cluster.Insist("a new index", node =>
             node.Node.Queries.Indexes.CreateAsync(
@@ -99,7 +106,6 @@ internal sealed class CalmQueries : IDisposable
                 CancellationToken.None
             )
         );
-        Cluster.AwaitJobs();
     }
 
     /// <summary>The keys that the model finds in the present.</summary>

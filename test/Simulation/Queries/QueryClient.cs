@@ -75,7 +75,7 @@ internal sealed class QueryClient(SimulatedCluster cluster, ClientProcess proces
             )),
         };
         var result = await process.CallAsync(process.AnyNode(), "write", Timeout, node =>
-            node.Requests.SystemTransactions.TransactAsync(request, Timeout, CancellationToken.None)
+            node.Requests.Transactions.TransactAsync(request, Timeout, CancellationToken.None)
         );
         foreach (var (place, _) in result is { Committed: true } ? written : [])
             keys.Acknowledged[place] = Timestamp.Later(keys.Acknowledged[place], result!.CommitTimestamp);

@@ -34,6 +34,10 @@ internal static class QueryRun
             {
                 HasRuns = seed % 2 == 0,
                 IndexBatch = keys.Draw.Any(1, 1, 4, 100),
+
+                // With such short slices most scans reach the lane, and wait for their turn in place of an index.
+                Capacity = new() { SliceRows = world.NewRandom("slices").Next(1, 6) },
+                BulkWrites = 3,
             }
         );
         var keyspace = RequestHistory.Keyspace with { Retention = TimeSpan.FromDays(7) }; // for the judge

@@ -39,6 +39,9 @@ internal sealed record NodeBounds
     /// <summary>The entries after which an indexer commits a transaction.</summary>
     public int IndexBatch { get; init; } = 2_000;
 
+    /// <summary>A request with so many writes waits for its indexes.</summary>
+    public int BulkWrites { get; init; } = 100;
+
     /// <inheritdoc cref="QueryLimits.MaxSortedMatches"/>
     public int MaxSortedMatches { get; init; } = QueryLimits.MaxSortedMatches;
 

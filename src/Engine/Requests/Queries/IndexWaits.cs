@@ -13,6 +13,26 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
 {
     private readonly ConditionalWeakTable<CatalogIndex, SharedRounds<PresentRound>> _rounds = [];
 
+    /// <summary>By the index's id, which outlives a view of the catalog.</summary>
+    private readonly Dictionary<Guid, FallbackScans> _fallbacks = [];
+
+    /// <summary>Where queries wait for which the index is not ready.</summary>
+    public FallbackScans FallbackOf(CatalogIndex index)
+    {
+        lock (_fallbacks)
+        {
+            if (_fallbacks.TryGetValue(index.Id, out var known))
+                return known;
+            foreach (var (id, fallback) in _fallbacks)
+            {
+                if (!context.Catalog.Current!.Indexes.ContainsKey(fallback.Index.Entries))
+                    _fallbacks.Remove(id);
+            }
+
+            return _fallbacks[index.Id] = new(index, context);
+        }
+    }
+
     /// <summary>Returns the snapshots to read, or why the index cannot serve.</summary>
     public async Task<IndexProgress> WaitAsync(
         CatalogIndex index,

@@ -7,65 +7,76 @@ using GrainDb.Interfaces.Queries;
 namespace GrainDb.Engine.Queries;
 
 /// <summary>
-/// The way of one page: by the best index that fits and catches up in time, and else by a scan with a filter. Later
-/// pages take the way of the first, also in the present: a position means nothing on another way.
+/// Answers one page: by the best index that fits and catches up in time, and else by a scan with a filter. Later pages
+/// do as the first did, also in the present, because a cursor is valid only for the index or the scan that produced it.
 /// </summary>
 internal sealed class QueryPage(
     ParsedQuery query,
     IndexContext context,
+    IndexWaits waits,
     TimeBudget budget,
     CancellationToken cancellationToken
 )
 {
+    /// <summary>A scan of so few keys costs little more than the index, so it never waits for other scans.</summary>
+    private const int FewKeys = 1_000;
+
     private readonly QueryRequest _request = query.Request;
+
+    /// <summary>Whether it has tried the indexes again, after one had caught up.</summary>
+    private bool _isSecondTry;
 
     /// <summary>Why the best index could not serve; null if none has failed.</summary>
     public Failure? Refusal { get; private set; }
 
-    /// <summary>That of the last way that has sorted.</summary>
+    /// <summary>How near the last sort came to its limits.</summary>
     public SortLoad Load { get; private set; }
 
     /// <returns>Null if an order has passed a limit, and has no index.</returns>
-    public async Task<QueryResult?> BeginAsync(KeyspaceMap map, IndexWaits waits)
+    public async Task<QueryResult?> BeginAsync(KeyspaceMap map)
     {
+        var began = context.Clock.Now();
+        var fitting = IndexPlan.AllFor(query, map.Indexes);
         var half = Share(2);
         var plans = await new PlanChoice(_request, context, Share(8), cancellationToken).RankAsync(
-            IndexPlan.AllFor(query, map.Indexes),
+            fitting,
             map.Keyspace.Partitioning
         );
-        (IndexPlan Plan, IndexProgress Pair)? left = null;
+        (IndexPlan Plan, IndexProgress Progress)? left = null;
         foreach (var plan in plans.TakeWhile((_, place) => place == 0 || !half.IsOver))
         {
             if (Load == SortLoad.TooManyMatches && Sorts(plan))
                 continue;
-            var pair = await waits.WaitAsync(plan.Index, _request.Consistency, half, cancellationToken);
-            if (pair.Failure is { } failure)
+            var progress = await waits.WaitAsync(plan.Index, _request.Consistency, half, cancellationToken);
+            if (progress.Failure is { } failure)
                 Refusal ??= failure;
-            else if (plan.NeedsWideIndex && !pair.IsWide)
+            else if (plan.NeedsWideIndex && !progress.IsWide)
                 Refusal ??= plan.Index.NotReady("it is from release 0.4.0, and still gets further entries");
-            else if (await TryIndexAsync(plan, pair, hasOtherWay: plan != plans[^1]) is { } page)
+            else if (await TryIndexAsync(plan, progress, hasOtherWay: plan != plans[^1]) is { } page)
                 return page;
             else if (Refusal is null && Load < SortLoad.TooManyMatches)
-                left ??= (plan, pair);
+                left ??= (plan, progress);
         }
 
         // The index that was left for its many keys is still better than a scan, if the other one could not serve.
         if (
-            left is var (longer, progress)
+            left is var (longer, reached)
             && Load != SortLoad.TooManyMatches
-            && await TryIndexAsync(longer, progress, hasOtherWay: false) is { } late
+            && await TryIndexAsync(longer, reached, hasOtherWay: false) is { } late
         )
             return late;
-        return Load == SortLoad.TooManyMatches ? null : await ByScanAsync();
+        if (Load == SortLoad.TooManyMatches)
+            return null;
+        return Refusal is null ? await ByScanAsync() : await FallBackAsync(map, fitting[0].Index, began);
     }
 
-    public async Task<QueryResult> ContinueAsync(KeyspaceMap map, QueryPosition from, IndexWaits waits)
+    public async Task<QueryResult> ContinueAsync(KeyspaceMap map, QueryPosition from)
     {
         var isInPresent = from.ReadTimestamp.IsZero;
         if (from.IsSorted && !isInPresent && _request.AsOf.IsZero && from.ReadTimestamp < map.Keyspace.CreatedAt)
             throw new GrainDbException(QueryStore.KeyspaceGone);
         if (from.Index == Guid.Empty)
-            return (await ByScanAsync())!;
+            return (await ContinueScanAsync(map))!;
         if (
             IndexPlan.AllFor(query, map.Indexes.Where(index => index.Id == from.Index)) is not [var plan]
             || from.IsSorted != Sorts(plan)
@@ -73,10 +84,10 @@ internal sealed class QueryPage(
             throw new GrainDbException(QueryStore.IndexGone);
         try
         {
-            var pair = isInPresent
+            var progress = isInPresent
                 ? (await waits.WaitAsync(plan.Index, _request.Consistency, Share(2), cancellationToken)).OrThrow()
                 : new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt);
-            return (await ByIndexAsync(plan, pair, budget, hasOtherWay: false))!;
+            return (await ByIndexAsync(plan, progress, budget, hasOtherWay: false))!;
         }
         catch (GrainDbException) when (plan.Index.FindEntries(context.Catalog.Current!) is null)
         {
@@ -88,12 +99,12 @@ internal sealed class QueryPage(
 
     private bool Sorts(IndexPlan plan) => query.Order is not [] && !plan.IsOrdered;
 
-    private async Task<QueryResult?> TryIndexAsync(IndexPlan plan, IndexProgress pair, bool hasOtherWay)
+    private async Task<QueryResult?> TryIndexAsync(IndexPlan plan, IndexProgress progress, bool hasOtherWay)
     {
         try
         {
             // A range of entries can be away although the indexer answers. Then a scan needs time too.
-            return await ByIndexAsync(plan, pair, Share(2), hasOtherWay);
+            return await ByIndexAsync(plan, progress, Share(2), hasOtherWay);
         }
         catch (GrainDbException exception)
         {
@@ -102,24 +113,84 @@ internal sealed class QueryPage(
         }
     }
 
-    private async Task<QueryResult?> ByIndexAsync(IndexPlan plan, IndexProgress pair, TimeBudget time, bool hasOtherWay)
+    private async Task<QueryResult?> ByIndexAsync(
+        IndexPlan plan,
+        IndexProgress progress,
+        TimeBudget time,
+        bool hasOtherWay
+    )
     {
         var page = Sorts(plan) ? await SortAsync(ReadAsync, time, hasOtherWay) : await ReadAsync(_request.From);
         return page?.Next is { } next
             ? page with
             {
-                Next = next with { Index = plan.Index.Id, EntriesAt = pair.EntriesAt },
+                Next = next with { Index = plan.Index.Id, EntriesAt = progress.EntriesAt },
             }
             : page;
 
         Task<QueryResult> ReadAsync(QueryPosition? from) =>
-            new IndexPage(query, plan, pair, context, new(context.Time, time.Left), cancellationToken).ReadAsync(
+            new IndexPage(query, plan, progress, context, new(context.Time, time.Left), cancellationToken).ReadAsync(
                 from?.ResumeKey
             );
     }
 
+    /// <summary>Scans in place of an index that is not ready, unless that catches up while the query waits.</summary>
+    /// <exception cref="GrainDbException">Neither the index nor a turn to scan has come in time.</exception>
+    private async Task<QueryResult?> FallBackAsync(KeyspaceMap map, CatalogIndex index, Timestamp began)
+    {
+        var first = await ScanAsync(from: null, isBrief: true);
+        if (!ExpectsNextPage(first))
+            return query.Order is [] ? first : await SortAsync(_ => Task.FromResult(first), budget, hasOtherWay: false);
+
+        // The last quarter of the time is for the scan. A query for replicas alone must not ask the indexer.
+        var fallback = waits.FallbackOf(index);
+        var needed = _isSecondTry || _request.Consistency.LocalOnly ? default(Timestamp?) : began;
+        switch (await fallback.WaitAsync(needed, new(context.Time, budget.Left * 0.75), cancellationToken))
+        {
+            case FallbackTurn.Scan:
+                return await ScanInTurnAsync(fallback);
+            case FallbackTurn.IndexCaughtUp:
+                (_isSecondTry, Refusal) = (true, null);
+                return await BeginAsync(map);
+            default:
+                throw new GrainDbException(
+                    Refusal! with
+                    {
+                        Detail = $"{Refusal.Detail}; other queries are scanning the keys in its place",
+                    }
+                );
+        }
+    }
+
+    private Task<QueryResult?> ContinueScanAsync(KeyspaceMap map)
+    {
+        if (IndexPlan.AllFor(query, map.Indexes) is not [var plan, ..])
+            return ByScanAsync();
+        var fallback = waits.FallbackOf(plan.Index);
+        fallback.BeginLaterPage();
+        return ScanInTurnAsync(fallback);
+    }
+
+    private async Task<QueryResult?> ScanInTurnAsync(FallbackScans fallback)
+    {
+        QueryResult? page = null;
+        try
+        {
+            return page = await ByScanAsync();
+        }
+        finally
+        {
+            fallback.EndPage(page is not null && ExpectsNextPage(page));
+        }
+    }
+
+    /// <summary>Most callers never ask for the page after one that has reached its limit.</summary>
+    private bool ExpectsNextPage(QueryResult page) => page.Next is not null && page.Page.Items.Count < _request.Limit;
+
     private async Task<QueryResult?> ByScanAsync() =>
-        query.Order is [] ? await ScanAsync(_request.From) : await SortAsync(ScanAsync, budget, hasOtherWay: false);
+        query.Order is []
+            ? await ScanAsync(_request.From, isBrief: false)
+            : await SortAsync(from => ScanAsync(from, isBrief: false), budget, hasOtherWay: false);
 
     private async Task<QueryResult?> SortAsync(
         Func<QueryPosition?, Task<QueryResult>> readPart,
@@ -133,7 +204,7 @@ internal sealed class QueryPage(
         return page;
     }
 
-    private async Task<QueryResult> ScanAsync(QueryPosition? from)
+    private async Task<QueryResult> ScanAsync(QueryPosition? from, bool isBrief)
     {
         var page = await context.Keys.ScanAsync(
             _request.Keyspace,
@@ -146,10 +217,11 @@ internal sealed class QueryPage(
                 _request.KeysOnly,
                 from?.ResumeKey
             ),
-            query.Filter,
+            isBrief ? query.Filter with { MaxKeys = FewKeys } : query.Filter,
             _request.Consistency,
             budget.Left,
-            cancellationToken
+            cancellationToken,
+            isBrief
         );
         return new(
             page,

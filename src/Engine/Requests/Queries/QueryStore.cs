@@ -59,16 +59,14 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
         var query = ParsedQuery.Of(request);
         var (map, page) = (
             RequireKeyspace(view, request.Keyspace),
-            new QueryPage(query, context, budget, cancellationToken)
+            new QueryPage(query, context, waits, budget, cancellationToken)
         );
-        var result = request.From is { } from
-            ? await page.ContinueAsync(map, from, waits)
-            : await page.BeginAsync(map, waits);
+        var result = request.From is { } from ? await page.ContinueAsync(map, from) : await page.BeginAsync(map);
         if (result is null && page.Load == SortLoad.TooManyMatches)
         {
             var fresh = RequireKeyspace(await RefreshAsync(budget, cancellationToken), request.Keyspace);
             if (!fresh.Indexes.Select(index => index.Id).SequenceEqual(map.Indexes.Select(index => index.Id)))
-                result = await (page = new(query, context, budget, cancellationToken)).BeginAsync(fresh, waits);
+                result = await (page = new(query, context, waits, budget, cancellationToken)).BeginAsync(fresh);
         }
 
         // While an index is merely not ready, the advice to create one would mislead.

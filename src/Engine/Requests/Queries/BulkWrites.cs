@@ -1,0 +1,55 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Queries;
+
+/// <summary>
+/// A range takes writes faster than an indexer can follow them. So a request with many writes first waits until the
+/// indexes of its keys are fresh: a load or a deletion then takes longer, and the queries beside it do not. No answer
+/// depends on the wait. Thread-safe.
+/// </summary>
+/// <param name="context">The node.</param>
+/// <param name="leastWrites">A request with fewer writes never waits.</param>
+internal sealed class BulkWrites(IndexContext context, int leastWrites)
+{
+    /// <summary>An index counts as fresh with this lag, so that it can work beside the next request.</summary>
+    private static readonly TimeSpan FreshLag = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>An index that is far behind slows a writer down, but does not stop it.</summary>
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// Call it before the request has prepared anything. An index that is being built or has stalled answers at once.
+    /// </summary>
+    /// <returns>The time that is left for the request, which is at least three quarters.</returns>
+    public async ValueTask<TimeSpan> WaitForIndexesAsync(
+        IReadOnlyList<TransactWrite> writes,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        if (writes.Count < leastWrites || context.Catalog.Current is not { Indexes.Count: > 0 } view)
+            return timeout;
+        var budget = new TimeBudget(context.Time, timeout);
+        var wait = timeout / 4 < LongestWait ? timeout / 4 : LongestWait;
+        var fresh = context.Clock.Now().Add(-FreshLag);
+        await Task.WhenAll(
+            IndexesOf(writes, view).Select(index => context.AskAsync(index, fresh, wait, cancellationToken).AsTask())
+        );
+        return budget.Left;
+    }
+
+    private static IEnumerable<CatalogIndex> IndexesOf(IReadOnlyList<TransactWrite> writes, CatalogSnapshot view) =>
+        writes
+            .Select(each => each.Keyspace)
+            .Distinct()
+            .SelectMany(keyspace => view.FindActive(keyspace)?.Indexes ?? [])
+            .Where(index =>
+                writes.Any(each =>
+                    each.Keyspace == index.Keyspace
+                    && each.Write.Key.Span.StartsWith(index.Definition.Prefix)
+                    && each.Write.Key.Span.EndsWith(index.Definition.Suffix)
+                )
+            );
+}
