@@ -76,6 +76,7 @@ public static class GrainDbNode
         services.AddEngine();
         services.AddSingleton<RemoteNodes>();
         services.AddSingleton<LiveNodes>();
+        services.TryAddSingleton<OverloadRefusals>();
         services.AddPart<HealthMonitor>();
         services.AddSingleton<IGrainHomes, RangeHomes>();
         services.AddSingleton<CutOffRegion>();

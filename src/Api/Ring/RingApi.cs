@@ -16,13 +16,16 @@ namespace GrainDb.Api.Ring;
 /// <param name="Nodes">The nodes.</param>
 public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
 {
+    /// <summary>The lag from which the alert for an index counts too.</summary>
+    private const long LateIndexMs = 5_000;
+
     /// <summary>How the cluster's backups go; null if it has no schedule, and has never tried one.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public BackupStatus? Backups { get; init; }
 
     /// <summary>
-    /// A sentence for each node whose memory is full, for each setting that must be the same on all live nodes and is
-    /// not, and for each problem of the backups.
+    /// A sentence for each node whose memory is full, for each index that is far behind, for each setting that must be
+    /// the same on all live nodes and is not, and for each problem of the backups.
     /// </summary>
     public IReadOnlyList<string> Warnings =>
         [
@@ -30,6 +33,13 @@ public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
             .. Nodes
                 .Where(node => node.Storage?.DamagedReplicas > 0)
                 .Select(node => $"node {node.Name} has damaged runs, which wait for a sound copy"),
+            .. Nodes
+                .SelectMany(node => node.Load?.Indexes ?? [])
+                .Where(index => index.LagMs > LateIndexMs)
+                .Select(index =>
+                    $"index '{index.Name}' of keyspace '{index.Keyspace}' is {index.LagMs / 1000} s behind, so its "
+                    + "queries wait or fail; graindb index list says why"
+                ),
             .. SettingDifferences.Describe(Nodes.Where(node => node.Live).Select(node => (node.Name, node.Settings))),
             .. BackupWarnings(),
         ];

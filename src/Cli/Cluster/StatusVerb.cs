@@ -66,6 +66,7 @@ internal sealed class StatusVerb()
                 context.Output.Line(DescribeBackups(status));
             answers[0].Items("warnings").ForEach(warning => context.Output.Line($"Warning: {warning}"));
             PrintNodes(context.Output, nodes);
+            PrintLoad(context.Output, nodes);
             PrintStorage(context.Output, nodes);
             PrintRanges(context.Output, unhealthyRanges, judge);
             if (operations.Count > 0)
@@ -124,6 +125,28 @@ internal sealed class StatusVerb()
                 node.Text("http"),
                 node.Text("version")
             );
+    }
+
+    private static void PrintLoad(Output output, List<JsonElement> nodes)
+    {
+        nodes = nodes.FindAll(node => node.Member("load") is { ValueKind: JsonValueKind.Object });
+        if (nodes.Count == 0)
+            return;
+        output.Line();
+        using var table = output.Table("NODE", "LONG WORK WAITING", "REFUSED FOR OVERLOAD", "SLOWEST INDEX");
+        foreach (var node in nodes)
+        {
+            var load = node.GetProperty("load");
+            var slowest = load.Items("indexes")
+                .OrderByDescending(index => (index.Flag("building"), index.Number("lagMs")))
+                .Select(Describe)
+                .FirstOrDefault("-");
+            table.Add(node.Text("name"), load.Text("laneWaiting"), load.Text("overloaded"), slowest);
+        }
+
+        static string Describe(JsonElement index) =>
+            $"{index.Text("name")} of {index.Text("keyspace")}: "
+            + (index.Flag("building") ? "building" : $"{index.Text("lagMs")} ms behind");
     }
 
     private static void PrintStorage(Output output, List<JsonElement> nodes)

@@ -35,7 +35,7 @@ internal sealed class Node : IDisposable
         Topology = new(host, Replicas, Control, Moves);
         Backups = new(host, Control, Requests, Partitions, Moves, _stopping.Token);
 
-        Endpoint = new(host, Replicas, Repairs.Filling);
+        Endpoint = new(host, Replicas, Repairs.Filling, Queries.Indexers);
         Acceptors = new(host.Nodes, Replicas.Strong, Replicas.Turns, Control.View, host.Time);
 
         IJob[] jobs = [Control.KeyspaceJob, .. Moves.Jobs, .. Repairs.Jobs];

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Successions;
+using GrainDb.Engine.Queries;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
@@ -9,7 +10,12 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wiring;
 
 /// <summary>Answers the calls of other nodes that create, remove and describe this node's replicas.</summary>
-internal sealed class NodeEndpoint(NodeEnvironment host, ReplicaParts replicas, SuccessorFilling filling)
+internal sealed class NodeEndpoint(
+    NodeEnvironment host,
+    ReplicaParts replicas,
+    SuccessorFilling filling,
+    IndexSupervisor indexers
+)
 {
     private static readonly TimeSpan LeaseRound = TimeSpan.FromMilliseconds(20);
 
@@ -56,13 +62,15 @@ internal sealed class NodeEndpoint(NodeEnvironment host, ReplicaParts replicas, 
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.All.MeasureAsync();
 
-    public NodeReport Report()
+    /// <param name="overloaded">The requests that the host has refused for overload.</param>
+    public NodeReport Report(long overloaded = 0)
     {
         var (memory, runs) = (replicas.Memory, replicas.Runs);
         return replicas.All.Report() with
         {
             MemoryFull = memory.FullReason,
             IsDiskFull = replicas.Storage.Room.FullReason is not null,
+            Load = new(host.Scheduler.Lane.Waiting, overloaded, [.. indexers.Lags]),
             Storage = new(
                 memory.UsedBytes,
                 memory.BudgetBytes,

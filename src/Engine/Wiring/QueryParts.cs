@@ -18,11 +18,8 @@ internal sealed class QueryParts
             new(host.Time, host.Log<SortWarnings>())
         );
         Indexes = new(Context, control.Requests, entries);
-        Loops =
-        [
-            new IndexSupervisor(Context, replicas.Local, host.Log<IndexSupervisor>()),
-            new JobDriver(entries, host.Nodes, control.Catalog, host.Control, host.Time, host.Logs),
-        ];
+        Indexers = new(Context, replicas.Local, host.Log<IndexSupervisor>());
+        Loops = [Indexers, new JobDriver(entries, host.Nodes, control.Catalog, host.Control, host.Time, host.Logs)];
     }
 
     public IndexContext Context { get; }
@@ -30,6 +27,8 @@ internal sealed class QueryParts
     public QueryStore Store { get; }
 
     public IndexDirectory Indexes { get; }
+
+    public IndexSupervisor Indexers { get; }
 
     public IReadOnlyList<BackgroundLoop> Loops { get; }
 }

@@ -134,6 +134,10 @@ public sealed record NodeReport([property: Id(0)] string Incarnation, [property:
     /// <summary>Whether the disk of its data directory counts as full; false from 0.5.0 and earlier.</summary>
     [Id(22)]
     public bool IsDiskFull { get; init; }
+
+    /// <summary>See <see cref="NodeView.Load"/>.</summary>
+    [Id(23)]
+    public LoadFigures? Load { get; init; }
 }
 
 /// <summary>How large a replica is.</summary>

@@ -35,6 +35,9 @@ public sealed record NodeView(
     /// <summary>Its memory and disk; null if it does not answer, or runs a release before 0.3.0.</summary>
     public StorageFigures? Storage { get; init; }
 
+    /// <summary>Whether it keeps up; null if it does not answer, or runs a release before 0.7.0.</summary>
+    public LoadFigures? Load { get; init; }
+
     /// <summary>Its settings that must be the same on every node; null when it is too old to tell them.</summary>
     public IReadOnlyDictionary<string, string>? Settings { get; init; }
 }

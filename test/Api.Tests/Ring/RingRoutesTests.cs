@@ -1,4 +1,7 @@
+using GrainDb.Api.Ring;
 using GrainDb.Api.Tests.Serving;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Api.Tests.Ring;
 
@@ -21,6 +24,24 @@ public sealed class RingRoutesTests : IAsyncLifetime
         Assert.Equal(
             """{"name":"node2","weight":1.5,"virtualNodes":225,"share":0.6,"state":"joining","holds":null}""",
             node.GetRawText()
+        );
+    }
+
+    [Theory]
+    [InlineData(5_000, 0)]
+    [InlineData(5_001, 1)]
+    public void An_index_that_is_far_behind_gives_a_warning(long lagMs, int warnings)
+    {
+        var node = new NodeView("node1", "local", 1, NodeState.Active, Live: true, null, null, null, 0, 0)
+        {
+            Load = new(LaneWaiting: 0, Overloaded: 0, [new("shop", "by-total", Building: false, lagMs)]),
+        };
+
+        Assert.Equal(
+            warnings,
+            new NodeList([node]).Warnings.Count(each =>
+                each.StartsWith("index 'by-total' of keyspace 'shop' is 5 s behind", StringComparison.Ordinal)
+            )
         );
     }
 

@@ -35,6 +35,21 @@ export function clusterCases() {
                 .waitFor();
     });
 
+    scenario('the overview shows whether each node keeps up', { role: 'reader' }, async tab => {
+        const rowOf = name => tab.card('Load').getByRole('row', { name });
+        await rowOf(/^node2 \d+ \d+ /).waitFor();
+
+        const json = await cluster.call('GET', '/v1/nodes');
+        const index = { keyspace: 'shop', building: false };
+        const indexes = [
+            { ...index, name: 'fresh', lagMs: 100 },
+            { ...index, name: '<b>late', lagMs: 12_000 },
+        ];
+        json.nodes[0].load = { laneWaiting: 40, overloaded: 7, indexes };
+        await tab.page.route('**/v1/nodes', route => route.fulfill({ json }));
+        await rowOf(/^node1 40 7 <b>late of shop: 12\ss behind/).waitFor();
+    });
+
     scenario('the overview shows the warnings of the nodes', { role: 'reader' }, async tab => {
         const json = { ...(await cluster.call('GET', '/v1/nodes')), warnings: ['node node2 has damaged runs'] };
         await tab.page.route('**/v1/nodes', route => route.fulfill({ json }));

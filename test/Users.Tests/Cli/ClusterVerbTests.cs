@@ -1,3 +1,6 @@
+using System.Text.RegularExpressions;
+using GrainDb.Engine.Time;
+
 namespace GrainDb.Cli.Tests;
 
 /// <summary>
@@ -18,6 +21,22 @@ public sealed class ClusterVerbTests(CliCluster fixture)
         Assert.Matches(@"^\w+: \d of 3 nodes up; \d+ ranges? healthy", run.Text + run.Errors);
         Assert.Matches($@"\n{_node} +yes +active +\w+ +1 +[1-9]", run.Text);
         Assert.Matches(@"ADDRESS +VERSION\n", run.Text);
+    }
+
+    [Fact]
+    public async Task Status_shows_the_load_of_each_node()
+    {
+        await _user.SucceedsAsync("keyspace", "create", "loaded");
+        await _user.SucceedsAsync("index", "create", "by-n", "-k", "loaded", "--field", "$.n");
+
+        // On a busy machine a node can answer too late, and then has no row.
+        var (budget, text) = (new TimeBudget(TimeProvider.System, Hanging.Limit), "");
+        while (Regex.Count(text, @"\n\w+ +\d+ +\d+ +(-|\S+ of .*)") < 3 && !budget.IsOver)
+            text = (await _user.RunAsync("status")).Text;
+
+        Assert.Matches($@"LONG WORK WAITING +REFUSED FOR OVERLOAD +SLOWEST INDEX(?s:.*)\n{_node} +\d+ +\d+ ", text);
+        Assert.Matches(@"\S+ of \S+: \d+ ms behind", text);
+        await _user.SucceedsAsync("index", "delete", "by-n", "-k", "loaded");
     }
 
     [Fact]

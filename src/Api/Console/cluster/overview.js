@@ -8,6 +8,7 @@ import { card, empty, fullText, heading, loaded, note, table } from '../base/wid
 import { sagaTable, watchSagas } from '../sagas/list.js';
 import { HEALTH } from './health.js';
 import { lagCard } from './lag.js';
+import { loadCard } from './load.js';
 import { addReading, METRIC } from './metrics.js';
 import { knownNodesCard, nodesCard } from './nodes.js';
 import { operationsCard } from './operations.js';
@@ -59,6 +60,7 @@ export function overviewPage({ list }) {
         regions && lagCard(regions),
         stuck.length > 0 && card('Sagas that wait for a person', sagaTable(stuck.slice(0, MAX_SHOWN_ROWS))),
         !isAlone && operationsCard(MAX_SHOWN_ROWS),
+        !isAlone && loadCard(),
         !isAlone && storageCard(),
         !sources.nodes.error && backupsCard(watchBackups().value),
     ];

@@ -74,6 +74,12 @@ internal sealed class RunFlushes(
             "Replicas whose merge is due and has not begun."
         );
         meter.CreateObservableGauge(
+            "graindb.lane.waiting",
+            () => runs.Lane?.Waiting ?? 0,
+            "{slice}",
+            "Scans and other long work of this process that wait for their turn."
+        );
+        meter.CreateObservableGauge(
             "graindb.runs.damaged",
             () => runs.DamagedReplicas,
             "{replica}",

@@ -41,7 +41,7 @@ public sealed class ResolutionQueue(
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(2));
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<Destination, Lane> _ranges = [];
+    private readonly Dictionary<Destination, Unsent> _ranges = [];
     private int _waiting;
     private bool _isStopped;
 
@@ -79,7 +79,7 @@ public sealed class ResolutionQueue(
     public void Hurry(RangeId range)
     {
         var destination = new Destination(range, IsForSettled: false);
-        Lane? queue;
+        Unsent? queue;
         lock (_gate)
         {
             if (!_ranges.TryGetValue(destination, out queue) || queue.IsDue)
@@ -122,7 +122,7 @@ public sealed class ResolutionQueue(
     private Task<bool> EnqueueAsync(Destination destination, Resolution resolution)
     {
         Waiting waiting;
-        Lane? queue;
+        Unsent? queue;
         bool isIdle;
         lock (_gate)
         {
@@ -144,7 +144,7 @@ public sealed class ResolutionQueue(
         return waiting.Confirmed.Task;
     }
 
-    private async Task DrainAsync(Destination destination, Lane queue)
+    private async Task DrainAsync(Destination destination, Unsent queue)
     {
         var failed = 0;
         while (true)
@@ -181,7 +181,7 @@ public sealed class ResolutionQueue(
     }
 
     /// <summary>Returns nothing if the sender must end. The last sender ends only when nothing is left.</summary>
-    private Waiting[] TakeBatch(Destination destination, Lane queue)
+    private Waiting[] TakeBatch(Destination destination, Unsent queue)
     {
         lock (_gate)
         {
@@ -202,7 +202,7 @@ public sealed class ResolutionQueue(
     private readonly record struct Destination(RangeId Range, bool IsForSettled);
 
     /// <summary>The unconfirmed decisions for one destination.</summary>
-    private sealed class Lane : Dictionary<TransactionId, Waiting>
+    private sealed class Unsent : Dictionary<TransactionId, Waiting>
     {
         public int Senders { get; set; } = 1;
 

@@ -5,7 +5,7 @@ using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Queries;
+using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Queries;
@@ -18,6 +18,21 @@ internal sealed partial class IndexSupervisor(IndexContext context, LocalRanges 
     private const int FailuresPerWarning = 15;
 
     private volatile Dictionary<RangeLeader, (Indexer Indexer, Task Running)> _indexers = [];
+
+    /// <summary>Of the indexes that this node keeps.</summary>
+    public IEnumerable<IndexLag> Lags
+    {
+        get
+        {
+            foreach (var (leader, (indexer, _)) in _indexers)
+            {
+                if (leader.IsStopped || indexer is not { Progress: { } progress, Index: var index })
+                    continue;
+                var lag = (long)context.LagOf(progress).TotalMilliseconds;
+                yield return new(index.Keyspace, index.Definition.Name, Building: !progress.IsBuilt, lag);
+            }
+        }
+    }
 
     /// <summary>After an election, queries wait for the next round.</summary>
     protected override TimeSpan Period =>
@@ -54,19 +69,22 @@ internal sealed partial class IndexSupervisor(IndexContext context, LocalRanges 
         var meter = ProcessMeter.OfNode(context.Nodes.Self);
         meter.Add(
             "graindb.index.lag",
-            () => Measure(progress => context.LagOf(progress).TotalSeconds),
+            () => Lags.Select(lag => Of(lag.Keyspace, lag.Name, lag.LagMs / 1000.0)),
             "s",
             "How far an index is behind the present, at the node that keeps it."
         );
         meter.Add(
             "graindb.index.building",
-            () => Measure(progress => progress.IsBuilt ? 0 : 1),
+            () => Lags.Select(lag => Of(lag.Keyspace, lag.Name, lag.Building ? 1 : 0)),
             "{index}",
             "1 while an index is being built, at the node that keeps it."
         );
         meter.Add(
             "graindb.index.defined",
-            () => (context.Catalog.Current?.Indexes.Values ?? []).Select(index => Of(index, 1)),
+            () =>
+                (context.Catalog.Current?.Indexes.Values ?? []).Select(index =>
+                    Of(index.Keyspace, index.Definition.Name, 1)
+                ),
             "{index}",
             "1 for each index, at every node. One without a lag has no indexer."
         );
@@ -75,17 +93,8 @@ internal sealed partial class IndexSupervisor(IndexContext context, LocalRanges 
 
     protected override Task StoppedAsync() => Task.WhenAll(_indexers.Values.Select(each => each.Running));
 
-    private static Measurement<double> Of(CatalogIndex index, double value) =>
-        new(value, new("keyspace", index.Keyspace), new("index", index.Definition.Name));
-
-    private IEnumerable<Measurement<double>> Measure(Func<IndexProgress, double> read)
-    {
-        foreach (var (leader, (indexer, _)) in _indexers)
-        {
-            if (!leader.IsStopped && indexer is { Progress: { } progress, Index: var index })
-                yield return Of(index, read(progress));
-        }
-    }
+    private static Measurement<double> Of(string keyspace, string index, double value) =>
+        new(value, new("keyspace", keyspace), new("index", index));
 
     /// <summary>After an exception the index gets a new indexer, as after a change of the leader.</summary>
     private async Task RunAsync(RangeLeader leader, Indexer indexer, CancellationToken stopping)

@@ -144,6 +144,7 @@ internal sealed partial class ClusterView(
                     {
                         Version = reports[row.Name]?.Version,
                         MemoryFull = reports[row.Name]?.MemoryFull,
+                        Load = reports[row.Name]?.Load,
                         Storage = reports[row.Name]?.Storage,
                         Settings = row.Settings,
                     };

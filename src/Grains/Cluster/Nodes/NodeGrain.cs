@@ -43,6 +43,7 @@ internal sealed class NodeGrain(
     FailoverSurveys surveys,
     RemainsSurveys remains,
     DamagedReplicas damaged,
+    OverloadRefusals refusals,
     ClockWatch clocks,
     OpenTransactions transactions,
     HealthMonitor health,
@@ -103,7 +104,8 @@ internal sealed class NodeGrain(
         return Task.CompletedTask;
     }
 
-    public Task<NodeReport> ReportAsync() => Task.FromResult(replicas.Report() with { Version = node.Version });
+    public Task<NodeReport> ReportAsync() =>
+        Task.FromResult(replicas.Report(refusals.Total) with { Version = node.Version });
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
 
