@@ -44,6 +44,8 @@ for side in "${sides[@]}"; do [ -n "${servers[$side]:-}" ] || usage; done
 [[ -n ${BEFORE:-} || ! ${sides[*]} =~ before|old|mixed ]] || usage
 # shellcheck source=test/Measure/compare/peers.sh
 . "$repository/test/Measure/compare/peers.sh"
+# shellcheck source=test/Measure/compare/secured.sh
+. "$repository/test/Measure/compare/secured.sh"
 
 # One process runs all rounds of a client, so that its code stays compiled.
 start_client() { # name directory
@@ -54,25 +56,10 @@ start_client() { # name directory
     asks[$1]=$to answers[$1]=$from
 }
 
-ask() { # servers node path options...
-    curl -fsS --cacert "$scratch/$1/ca.pem" -H "Authorization: Bearer $(cat "$scratch/$1/admin.key")" "${@:4}" \
-        "https://127.0.0.1:$((port[$1] + $2))$3"
-}
-
-is_balanced() {
-    [[ $(ask "$1" 0 /v1/operations) == *'"kind":"rebalance","node":null,"state":"done"'* ]] &&
-        ask "$1" 1 /health/ready && ask "$1" 2 /health/ready
-}
-
 start_nodes() { # servers program
-    local node table first=${port[$1]}
+    local table
     "$2" init --data "$scratch/$1"
-    for node in 0 1 2; do
-        start "$1" "$2" --node "node$((node + 1))" --data "$scratch/$1" --auth keys --gateway-port 0 \
-            --http "https://127.0.0.1:$((first + node))" --silo-port $((first + 3 + node)) \
-            --cluster-port $((first + 6 + node)) --join "127.0.0.1:$((first + 6))" --token-file "$scratch/$1/join.token"
-    done
-    await is_balanced "$1"
+    start_secured "$1" "$2"
     for table in many few reread requery watched; do
         ask "$1" 0 "/v1/keyspaces/$table" -X PUT --json '{"splitKeys":["k1"]}'
     done
@@ -81,21 +68,10 @@ start_nodes() { # servers program
     done
 }
 
-start_postgres_with_tls() {
-    local files=$scratch/postgres/0/server
-    start_postgres $((base + 20)) 1GB
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
-        -keyout "$files.key" -out "$files.crt" 2>&1
-    chown --reference="$scratch/postgres/0" "$files".*
-    sql -c 'ALTER SYSTEM SET ssl = on' -c 'SELECT pg_reload_conf()'
-    PGSSLMODE=require await sql -c 'SELECT 1'
-}
-
 connection() { # side
     local name=${servers[$1]} access all
     if [ "$name" = postgres ]; then
-        echo -n "Host=127.0.0.1;Port=$postgres_port;Username=postgres;SslMode=Require;"
-        echo "MaxAutoPrepare=20;NoResetOnClose=true"
+        postgres_connection
         return
     fi
     access=";Key=$(cat "$scratch/$name/admin.key");CA=$scratch/$name/ca.pem"
@@ -164,7 +140,7 @@ fi
 mapfile -t started < <(for side in "${sides[@]}"; do echo "${servers[$side]}"; done | sort -u)
 for name in "${started[@]}"; do
     case $name in
-        postgres) start_postgres_with_tls ;;
+        postgres) start_postgres_with_tls $((base + 20)) 1GB ;;
         before) start_nodes before "$BEFORE" ;;
         graindb) start_nodes graindb "${BINARY:-$repository/src/Silo/$built/graindb}" ;;
     esac

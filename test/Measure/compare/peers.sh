@@ -80,27 +80,38 @@ start_graindb() { # name program port: three nodes, on this port and the next fi
 
 sql() { psql -h 127.0.0.1 -p "$postgres_port" -U postgres -v ON_ERROR_STOP=1 -Atq "$@"; }
 
-start_postgres() { # port shared_buffers: a primary and two standbys. A commit waits for its own disk and for one more
-    local programs standby data=$scratch/postgres as=(env -C /)
-    programs=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
+# A primary and two standbys. A commit waits for its own disk and for one more.
+start_postgres() { # port shared_buffers [a base backup to begin with]
+    local data=$scratch/postgres
+    postgres_programs=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
     postgres_port=$1
+    as_postgres=(env -C / HOME="$data") # libpq looks for certificates there
     mkdir "$data"
+    [ -z "${3:-}" ] || cp -a "$3" "$data/0"
     if [ $EUID = 0 ]; then
-        chmod o+x "$scratch" && chown postgres "$data"
-        as+=(setpriv --reuid=postgres --regid=postgres --clear-groups)
+        chmod o+x "$scratch" && chown -R postgres "$data"
+        as_postgres+=(setpriv --reuid=postgres --regid=postgres --clear-groups)
     fi
-    "${as[@]}" "$programs/initdb" -D "$data/0" -U postgres -A trust -E UTF8 --no-locale >/dev/null
+    [ -n "${3:-}" ] ||
+        "${as_postgres[@]}" "$postgres_programs/initdb" -D "$data/0" -U postgres -A trust -E UTF8 --no-locale >/dev/null
     printf '%s\n' "listen_addresses = '127.0.0.1'" "unix_socket_directories = ''" "shared_buffers = $2" \
         'max_connections = 300' 'max_wal_size = 4GB' 'wal_keep_size = 1GB' \
         "synchronous_standby_names = 'ANY 1 (*)'" >>"$data/0/postgresql.conf"
-    start postgres "${as[@]}" "$programs/postgres" -D "$data/0" -p "$1"
+    start postgres "${as_postgres[@]}" "$postgres_programs/postgres" -D "$data/0" -p "$1"
     await sql -c 'SELECT 1'
-    for standby in 1 2; do
-        "${as[@]}" "$programs/pg_basebackup" -h 127.0.0.1 -p "$1" -U postgres -D "$data/$standby" -R -c fast
-        start postgres "${as[@]}" "$programs/postgres" -D "$data/$standby" -p $(($1 + standby))
-    done
-    await sql -c "SELECT 1 / (count(*) = 2)::int FROM pg_stat_replication WHERE sync_state = 'quorum'"
+    start_standby 1
+    start_standby 2
+    await has_standbys
 }
+
+start_standby() { # 1 or 2: copies the primary first
+    local data=$scratch/postgres/$1
+    "${as_postgres[@]}" "$postgres_programs/pg_basebackup" -h 127.0.0.1 -p "$postgres_port" -U postgres \
+        -D "$data" -R -c fast || return
+    start postgres "${as_postgres[@]}" "$postgres_programs/postgres" -D "$data" -p $((postgres_port + $1))
+}
+
+has_standbys() { sql -c "SELECT 1 / (count(*) = 2)::int FROM pg_stat_replication WHERE sync_state = 'quorum'"; }
 
 start_redis() { # port: a primary and two replicas, each of which syncs every write
     local node follows=()

@@ -2,6 +2,7 @@ using System.Runtime.Loader;
 using BenchmarkDotNet.Running;
 using GrainDb.Benchmarks.Claims;
 using GrainDb.Benchmarks.Client;
+using GrainDb.Benchmarks.Grown;
 using GrainDb.Benchmarks.Mvcc;
 using GrainDb.Benchmarks.Server;
 
@@ -41,6 +42,17 @@ if (args is ["transaction-loads"])
         AssemblyLoadContext.Default.Resolving += (_, name) =>
             name.Name == "GrainDb.Client" ? new AssemblyLoadContext("released").LoadFromAssemblyPath(client) : null;
     await TransactionLoads.RunAsync(Console.In, Console.Out);
+    return 0;
+}
+
+// test/Measure/compare-grown.sh runs this.
+if (args is ["grown", var side, var connection, var rows, var chore])
+{
+    var orders = new GrownOrders(int.Parse(rows));
+    if (chore != "application")
+        return await new GrownChores(orders).RunAsync(side, connection, chore, Console.Out);
+    using var application = new GrownApplication(side, connection, orders);
+    await application.RunAsync(Console.In, Console.Out);
     return 0;
 }
 
