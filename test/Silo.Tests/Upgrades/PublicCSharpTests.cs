@@ -18,6 +18,7 @@ public sealed class PublicCSharpTests
     [InlineData("c5bed4e8")]
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
+    [InlineData("947b2bd7")]
     public void The_public_CSharp_of_a_release_is_still_there(string release)
     {
         var listing = Path.Combine(Repository.Root, "test", "Silo.Tests", "Upgrades", $"{release}.csharp.txt");

@@ -13,6 +13,7 @@ public sealed class ReleaseBackupTests
     [InlineData("c5bed4e8")]
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
+    [InlineData("947b2bd7")]
     public async Task Both_are_whole(string release)
     {
         using var archive = new ReleaseArchive($"{release}-backup");
@@ -28,6 +29,7 @@ public sealed class ReleaseBackupTests
     [InlineData("c5bed4e8")]
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
+    [InlineData("947b2bd7")]
     public async Task Restored_they_answer_as_the_release_did(string release)
     {
         using var archive = new ReleaseArchive($"{release}-backup");
@@ -43,6 +45,11 @@ public sealed class ReleaseBackupTests
             await server.AssertIndexGoesOnAsync();
         if (File.Exists(archive["wide.query"]))
             await server.AssertWideIndexGoesOnAsync(archive.Text("wide.query"));
+        if (File.Exists(archive["mixed.query"]))
+        {
+            await server.AssertKeyspaceSettingsStayAsync();
+            Assert.Equal(404, (await server.ReadAsync("/v1/kv/unsaved/key")).Status);
+        }
 
         await server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/shop?confirm=shop", "");
         await RunAsync(archive, ["restore", "full", "--keyspace", "shop", .. at]);

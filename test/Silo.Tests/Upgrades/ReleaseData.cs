@@ -8,7 +8,7 @@ public class ReleaseData : IAsyncLifetime
     private ReleaseServer? _server;
 
     public ReleaseData()
-        : this("f052d72b") { }
+        : this("947b2bd7") { }
 
     protected ReleaseData(string release) => (Release, Archive) = (release, new ReleaseArchive(release));
 

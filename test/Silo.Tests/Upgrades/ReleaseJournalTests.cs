@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Text;
+using GrainDb.Engine.Wal;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
@@ -11,6 +14,7 @@ public sealed class ReleaseJournalTests
     [Theory]
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
+    [InlineData("947b2bd7")]
     public async Task The_replay_brings_back_what_no_other_file_has(string release)
     {
         using var archive = new ReleaseArchive($"{release}-journal");
@@ -30,6 +34,7 @@ public sealed class ReleaseJournalTests
     /// <summary>The nodes ran without the directory of a range, which came back after they were killed.</summary>
     [Theory]
     [InlineData("f052d72b")]
+    [InlineData("947b2bd7")]
     public async Task A_range_gets_back_what_only_its_parked_tails_have(string release)
     {
         const string Parked = "only in a parked tail";
@@ -42,6 +47,28 @@ public sealed class ReleaseJournalTests
         Assert.Equal(Parked, (await server.ReadAsync("/v1/kv/parked/new")).Body);
         await server.SendAsync(HttpMethod.Put, "/v1/kv/parked/new?consistency=all", "today", "text/plain");
         Assert.Empty(Directory.GetFiles(archive["data"], "tail-*", SearchOption.AllDirectories));
+    }
+
+    /// <summary>Without the durable end that the release has noted, this loss would pass for a torn write.</summary>
+    [Theory]
+    [InlineData("947b2bd7", "wal-*", "until the next lap", "the log was durable up to")]
+    [InlineData("947b2bd7", "journal", Value, "the last frames were durable")]
+    public void The_loss_of_the_last_frame_is_noticed(string release, string files, string lastValue, string problem)
+    {
+        using var archive = new ReleaseArchive($"{release}-journal");
+        var node = archive["data/node1"];
+        foreach (var path in Directory.GetFiles(node, files, SearchOption.AllDirectories))
+        {
+            var bytes = File.ReadAllBytes(path);
+            if (bytes.AsSpan().LastIndexOf(Encoding.UTF8.GetBytes(lastValue)) is >= 0 and var start)
+                bytes.AsSpan(start).Clear();
+            File.WriteAllBytes(path, bytes);
+        }
+
+        using var report = new StringWriter(CultureInfo.InvariantCulture);
+        WalInspector.Verify(new NativeFileSystem(), node, report);
+
+        Assert.Contains(problem, report.ToString(), StringComparison.Ordinal);
     }
 
     private static IEnumerable<string> FilesWith(string value, ReleaseArchive archive) =>

@@ -14,6 +14,7 @@ public sealed class ReleaseMembershipTests
     [InlineData("c5bed4e8")]
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
+    [InlineData("947b2bd7")]
     public async Task A_region_starts_alone_and_then_all_nodes_find_each_other_at_new_addresses(string release)
     {
         using var archive = new ReleaseArchive($"{release}-membership");

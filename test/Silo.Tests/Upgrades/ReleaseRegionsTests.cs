@@ -10,6 +10,7 @@ public sealed class ReleaseRegionsTests
     [InlineData("c5bed4e8")]
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
+    [InlineData("947b2bd7")]
     public async Task Every_region_answers_as_the_release_did_and_takes_writes(string release)
     {
         using var archive = new ReleaseArchive($"{release}-regions");

@@ -150,6 +150,18 @@ internal sealed class ReleaseServer : IAsyncDisposable
         );
     }
 
+    /// <summary>
+    /// The keyspaces of <c>write_keyspace_settings</c> keep their settings. An application can still create the one
+    /// with changed split keys as it did at first.
+    /// </summary>
+    public async Task AssertKeyspaceSettingsStayAsync()
+    {
+        var resplit = await SendAsync(HttpMethod.Put, "/v1/keyspaces/resplit", """{"splitKeys":["m"]}""");
+        Assert.Equal("""["m","t"]""", resplit.GetProperty("splitKeys").GetRawText());
+        Assert.Equal("never", (await ReadAsync("/v1/keyspaces/unsaved")).Json().GetProperty("backups").GetString());
+        Assert.Equal("full", (await ReadAsync("/v1/keyspaces/seldom")).Json().GetProperty("backups").GetString());
+    }
+
     /// <summary>Sends a request that must succeed; the result is its answer, which is JSON or nothing.</summary>
     public async Task<JsonElement> SendAsync(
         HttpMethod method,

@@ -5,6 +5,7 @@
 #
 # RELEASE is the commit, GRAINDB the program that was built from it, and PORT the first of 43 free ports (9100).
 # From c5bed4e8 on, `everything` needs ORLEANS_APP: the program test/Tools/OrleansApp, built from the same commit.
+# From 947b2bd7 on, it also needs dotnet, to build a small program with the release's client.
 #
 #   KIND        writes                      with
 #   everything  RELEASE.tar.gz              one of everything, as three killed nodes left it
@@ -46,6 +47,10 @@ has_indexes() { has_runs && [ "$release" != c5bed4e8 ]; }
 
 # Wide indexes, merged ranges, parked tails and pointers to answers came with f052d72b.
 has_merges() { has_indexes && [ "$release" != 6d7058cc ]; }
+
+# Reservations, the progress of streams, changed split keys and given-up keys came with 947b2bd7.
+# So did the ends of logs, which every archive has by itself.
+has_reservations() { has_merges && [ "$release" != f052d72b ]; }
 
 # Requests and verbs go to this node from here on.
 ask_node() { export GRAINDB_ENDPOINT=http://127.0.0.1:$((port + $1)); }
@@ -119,8 +124,11 @@ create_key() { # name members
     jq -r '.. | strings | select(startswith("gdb_"))' answer >"$1.key"
 }
 
+# A range that has just been split answers 503 for a moment, so curl repeats the request.
 split() { # keyspace key
-    json 202 POST "/v1/ranges/$(call "/v1/ring/locate?keyspace=$1&key=$2" | jq .range)/split" "{\"at\":\"$2\"}"
+    local range
+    range=$(call "/v1/ring/locate?keyspace=$1&key=$2" | jq .range)
+    json 202 POST "/v1/ranges/$range/split" "{\"at\":\"$2\"}" --retry 5
     await answers "/v1/ranges?keyspace=$1" "any(.ranges[]; .start == \"$2\" and .leader != null)"
 }
 
@@ -275,7 +283,8 @@ write_rows_of_providers() {
     curl -sf -X POST "$app/counters/waiting/8?publish=true" || fail "the second count"
     end TERM app
     send 204 DELETE $heard
-    await answers /v1/kv/orleans-streams '.items | map(select(.key | test("/(claims|implicit)/") | not)) | length == 1'
+    await answers /v1/kv/orleans-streams \
+        '.items | map(select(.key | test("/(claims|implicit|progress)/") | not)) | length == 1'
     kept+=(/v1/kv/orleans-{state,reminders,members,streams})
 }
 
@@ -388,6 +397,96 @@ write_saga_with_quoted_path() {
     done
 }
 
+# A schedule that has run once leaves the inventory of its store in the catalog.
+write_backup_inventory() {
+    start_embedded --backups scheduled --backup-every 1h
+    await grep -rqsF backupinventory data
+    end TERM embedded
+}
+
+# The only run of a range is damaged on all nodes, and its key is given up. Leaves a cursor from before in a file.
+write_given_up_key() {
+    local range run
+    GRAINDB_TESTS_RUNS=Always start_embedded
+    json 201 PUT /v1/keyspaces/damaged '{"partitions":1,"retention":"365d"}'
+    text 201 PUT '/v1/kv/damaged/lost?consistency=all' 'in a damaged run'
+    call '/v1/watch/damaged?wait=1s' -f | jq -er .cursor >damaged.cursor
+    range=$(call '/v1/ring/locate?keyspace=damaged&key=lost' | jq .range)
+    json 202 POST /v1/admin/checkpoint ''
+    await_operations
+    end TERM embedded
+    for run in data/node?/ranges/"$range"/*.run; do printf damage | dd of="$run" conv=notrunc status=none; done
+    start_embedded
+    await has_plan_to_give_up "$range"
+    json 200 POST "/v1/ranges/$range/give-up" "$(jq -c '{confirm: .plan}' answer)"
+    text 201 PUT /v1/kv/damaged/later 'after the loss'
+    end TERM embedded
+    kept+=(/v1/kv/damaged /v1/kv/damaged/lost)
+}
+
+# The read lets the leader find the damage. It would then wait for a repair that cannot come.
+has_plan_to_give_up() { # range
+    call /v1/kv/damaged/lost --max-time 2 || true
+    call "/v1/ranges/$1/give-up" -X POST -o answer && jq -e '.intervals | length > 0' answer
+}
+
+# Split keys that differ from those of the creation, and keyspaces that backups save never or seldom.
+write_keyspace_settings() {
+    json 201 PUT /v1/keyspaces/resplit '{"splitKeys":["m"]}'
+    json 200 PATCH /v1/keyspaces/resplit '{"splitKeys":["m","t"]}'
+    await answers '/v1/ranges?keyspace=resplit' '.ranges | length == 3'
+    json 201 PUT /v1/keyspaces/unsaved '{"partitions":1,"backups":"never"}'
+    json 201 PUT /v1/keyspaces/seldom '{"family":"eventual","partitions":1,"backups":"full"}'
+    text 201 PUT /v1/kv/unsaved/key 'in no backup'
+    text 201 PUT '/v1/kv/seldom/key?consistency=all' 'only in the full backup'
+    kept+=(/v1/kv/seldom/key)
+    others+=(/v1/kv/unsaved/key)
+}
+
+# The database knows no unique rules, so only the release's client can write a reservation.
+write_reservation() {
+    mkdir reserve
+    cat >reserve/reserve.csproj <<END
+<Project Sdk="Microsoft.NET.Sdk.Web">
+  <PropertyGroup><TargetFramework>net10.0</TargetFramework><UseAppHost>false</UseAppHost></PropertyGroup>
+  <ItemGroup><Reference Include="$(dirname "$graindb")/GrainDb.Client.dll" /></ItemGroup>
+</Project>
+END
+    cat >reserve/Program.cs <<'END'
+using var db = new GrainDb.Client.GrainDbClient(args[0]);
+var users = db.Keyspace<User>("reserved").WithUnique("seat", "users/", [user => user.Team, user => user.Seat]);
+await users.PutAsync("users/ada", new User("red", 7));
+record User(string Team, int Seat);
+END
+    json 201 PUT /v1/keyspaces/reserved '{"partitions":1}'
+    dotnet run --project reserve --disable-build-servers -- "$GRAINDB_ENDPOINT;Key=$GRAINDB_KEY;Timeout=60" \
+        >reserve.log 2>&1 || fail "the release's client"
+    kept+=(/v1/kv/reserved)
+}
+
+# The auditor has taken three events that still wait for the absentee, whose class only the first silo has.
+write_progress_of_stream() {
+    local silo=(Faults=true Subscribers=true Node=c Orleans:ServiceId=progress Orleans:ClusterId=progress)
+    start_app "${silo[@]}" Absentee=true
+    end TERM app
+    start_app "${silo[@]}"
+    curl -sf -X POST "$app/numbers/0/"{1,2,3} || fail "the numbers"
+    await is_audited
+    end TERM app
+    answers '/v1/kv/orleans-streams?prefix=progress/numbers/progress/' '.items | length == 1' >/dev/null ||
+        fail "the silo has stored no progress"
+}
+
+is_audited() { [ "$(curl -s "$app/auditors/0")" = '[1,2,3]' ]; }
+
+# The cursor of an order that has ranks and two directions, and comes from an index.
+write_cursor_of_two_directions() {
+    echo '{"limit":2,"orderBy":[{"path":"$.customer","ranks":{"ada":0,"grace":1},"descending":true},
+        {"path":"$.total"}]}' >mixed.query
+    json 200 POST /v1/query/indexed "$(cat mixed.query)"
+    jq -e 'select(.index == "by-total")' answer >mixed.page || fail "the query has not used the index"
+}
+
 everything() {
     # Reads that a restored backup answers alike, and the others.
     local kept=(
@@ -413,6 +512,10 @@ everything() {
         create_key admin '"role":"admin"'
         end TERM embedded
         use_admin_key
+        if has_reservations; then
+            write_backup_inventory
+            write_given_up_key
+        fi
         export GrainDb__Backups=backups
     fi
     if has_runs; then export GRAINDB_TESTS_RUNS=Always; fi # each checkpoint flushes, however little there is
@@ -426,6 +529,7 @@ everything() {
     write_keys
     write_sagas
     if has_indexes; then write_index; fi
+    if has_reservations; then write_keyspace_settings; fi
     if ! is_first_release; then
         "$graindb" backup --to full
         note full.jsonl /v1/kv/shop /v1/history/shop/greeting
@@ -437,6 +541,10 @@ everything() {
         write_runs
     fi
     if has_indexes; then write_events; fi
+    if has_reservations; then
+        write_reservation
+        write_progress_of_stream
+    fi
     if has_merges; then
         write_wide_index
         write_deleted_commit
@@ -460,6 +568,7 @@ everything() {
     fi
     if has_runs; then write_leases logged; fi
     if has_indexes; then change_indexed_keys; fi
+    if has_reservations; then write_cursor_of_two_directions; fi
 
     # Without node3: hints for it, siblings, a value that lost, a log that is behind.
     end KILL node3
@@ -494,7 +603,7 @@ everything() {
     done
     sleep 2
     end KILL node1 node2
-    pack '' answers.jsonl ./*.key ./*.lease ./*.ended ./*.query ./*.page ./pointed.* data
+    pack '' answers.jsonl ./*.key ./*.lease ./*.ended ./*.query ./*.page ./*.cursor ./pointed.* data
 }
 
 membership() {
@@ -572,8 +681,8 @@ regions() {
     pack -regions answers.jsonl --exclude=data/cluster data
 }
 
-start_embedded() {
-    start embedded --http "http://127.0.0.1:$port"
+start_embedded() { # option...
+    start embedded --http "http://127.0.0.1:$port" "$@"
     await_ready embedded 3
 }
 
