@@ -40,16 +40,13 @@ internal sealed class CatalogCache : ICatalog
     private readonly Lock _lock = new();
     private readonly ICatalogStore _store;
     private readonly LeaderRoutes _routes;
-    private readonly INodes _nodes;
     private readonly HybridLogicalClock _clock;
     private readonly TimeProvider _time;
     private readonly ulong _sender;
-    private Task<CatalogSnapshot>? _refresh;
+    private readonly SharedRounds<CatalogSnapshot> _refreshes;
     private volatile CatalogSnapshot? _current;
 
-    /// <summary>
-    /// The rows that the last refresh read; null before the first. Refreshes can overlap, so each reads this once.
-    /// </summary>
+    /// <summary>The rows that the last refresh read; null before the first.</summary>
     private CatalogRows? _rows;
 
     /// <summary>When the last refresh that succeeded began, as a timestamp of the time provider.</summary>
@@ -64,9 +61,12 @@ internal sealed class CatalogCache : ICatalog
         ILogger<RangeRouter> logger
     )
     {
-        (_store, _routes, _nodes, _clock, _time) = (store, routes, nodes, clock, time);
+        (_store, _routes, _clock, _time) = (store, routes, clock, time);
         Router = new RangeRouter(this, routes, nodes, time, logger);
         _sender = (ulong)nodes.Random.NextInt64();
+
+        // A fetch may write to the disk, and its callers may hold locks. So it never begins on their threads.
+        _refreshes = new(nodes.Scheduler, () => nodes.Scheduler.RunAsync(FetchAsync).Unwrap());
     }
 
     /// <summary>The node's router. It needs this view, and writes of the catalog need it.</summary>
@@ -113,25 +113,8 @@ internal sealed class CatalogCache : ICatalog
 
     /// <summary>A view that is at least as new as this call.</summary>
     /// <exception cref="GrainDbException">The catalog cannot be read, or does not exist yet.</exception>
-    public async Task<CatalogSnapshot> RefreshAsync(CancellationToken cancellationToken)
-    {
-        Task<CatalogSnapshot>? underway;
-        lock (_lock)
-            underway = _refresh;
-
-        // One that is under way may have read before the caller's reason arose: wait for it, then share the next one.
-        if (underway is not null)
-            await ((Task)underway).WaitAsync(cancellationToken).Quietly();
-
-        // Off the caller's scheduler: the fetch is shared, and must not die with one grain's activation.
-        Task<CatalogSnapshot> next;
-        lock (_lock)
-            next =
-                _refresh is null || _refresh == underway
-                    ? _refresh = _nodes.Scheduler.RunAsync(FetchAsync).Unwrap()
-                    : _refresh;
-        return await next.WaitAsync(cancellationToken);
-    }
+    public Task<CatalogSnapshot> RefreshAsync(CancellationToken cancellationToken) =>
+        _refreshes.NextAsync().WaitAsync(cancellationToken);
 
     /// <summary>
     /// Takes a copy of the catalog if it is newer than the view. For a node that cannot reach the catalog in other
@@ -313,55 +296,43 @@ internal sealed class CatalogCache : ICatalog
 
     private async Task<CatalogSnapshot> FetchAsync()
     {
-        try
+        if (!await _store.Admission)
+            throw Failed(Failure.NotApplied(ErrorCode.Unavailable, "the node has not started"));
+        if (IsSuperseded)
+            throw Failed(Failure.NotApplied(ErrorCode.Unavailable, Superseded));
+        var began = _time.GetTimestamp();
+        var row = await ReadAsync(leader =>
+            leader.ReadAsync(new RangeRead(MetaRows.Bytes(MetaRows.CatalogKey), Timestamp.Zero, MetaRange.Generation))
+        );
+        if (!row.Found)
+            throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the database is not created yet"));
+        if (
+            _current is { } current
+            && current.Version == row.Version
+            && _rows is { } known
+            && known.Version == current.Version
+        )
         {
-            if (!await _store.Admission)
-                throw Failed(Failure.NotApplied(ErrorCode.Unavailable, "the node has not started"));
-            if (IsSuperseded)
-                throw Failed(Failure.NotApplied(ErrorCode.Unavailable, Superseded));
-            var began = _time.GetTimestamp();
-            var row = await ReadAsync(leader =>
-                leader.ReadAsync(
-                    new RangeRead(MetaRows.Bytes(MetaRows.CatalogKey), Timestamp.Zero, MetaRange.Generation)
-                )
-            );
-            if (!row.Found)
-                throw new GrainDbException(
-                    Failure.NotApplied(ErrorCode.Unavailable, "the database is not created yet")
-                );
-            if (
-                _current is { } current
-                && current.Version == row.Version
-                && _rows is { } known
-                && known.Version == current.Version
-            )
-            {
-                Volatile.Write(ref _confirmedAt, began);
-                Keep(current, known);
-                _store.RememberLocation(current); // it may not have been saved
-                return current;
-            }
-
-            var rows = await TryFollowAsync(row.Version) ?? CatalogRows.Of(await ReadAllAsync(row.ReadTimestamp));
-            var snapshot = CatalogSnapshot.Of(rows.All);
-            snapshot.ReuseRingsOf(_current);
-            if (_current is null || snapshot.Version >= _current.Version)
-            {
-                _rows = rows;
-                Keep(snapshot, rows); // first, so that no restart takes this node back behind what it has acted on
-                lock (_lock)
-                    Show(snapshot.Version < _current?.Version ? _current : snapshot);
-            }
-
             Volatile.Write(ref _confirmedAt, began);
-            _store.RememberLocation(snapshot);
-            return _current;
+            Keep(current, known);
+            _store.RememberLocation(current); // it may not have been saved
+            return current;
         }
-        finally
+
+        var rows = await TryFollowAsync(row.Version) ?? CatalogRows.Of(await ReadAllAsync(row.ReadTimestamp));
+        var snapshot = CatalogSnapshot.Of(rows.All);
+        snapshot.ReuseRingsOf(_current);
+        if (_current is null || snapshot.Version >= _current.Version)
         {
+            _rows = rows;
+            Keep(snapshot, rows); // first, so that no restart takes this node back behind what it has acted on
             lock (_lock)
-                _refresh = null;
+                Show(snapshot.Version < _current?.Version ? _current : snapshot);
         }
+
+        Volatile.Write(ref _confirmedAt, began);
+        _store.RememberLocation(snapshot);
+        return _current;
     }
 
     [MemberNotNull(nameof(_current))]
