@@ -79,6 +79,23 @@ public sealed class HintStoreTests
     }
 
     [Fact]
+    public void A_full_flush_counts_the_quota_of_each_target_and_that_of_all()
+    {
+        var store = Open(NewDisk());
+        var third = new ReplicaDescriptor("node4", new Guid(4, 0, 0, new byte[8]));
+        var targets = Enumerable
+            .Repeat(Target, 6_000)
+            .Concat(Enumerable.Repeat(Another, 4_000))
+            .Concat(Enumerable.Repeat(third, 6_000));
+        var answers = targets.Select(target => (target, Answer: store.StoreAsync(HintOf("k", 1, target)))).ToList();
+
+        Flush();
+
+        var stored = answers.Where(each => each.Answer.Answered().Outcome == HintOutcome.Stored);
+        Assert.Equal([5_000, 4_000, 1_000], stored.CountBy(each => each.target).Select(each => each.Value));
+    }
+
+    [Fact]
     public void Hints_that_wait_in_one_flush_share_the_quota()
     {
         var store = Open(NewDisk());

@@ -90,6 +90,11 @@ internal sealed class HintBatch(HintState state, Lsn last, Func<Interfaces.Keys.
 {
     private readonly List<(byte Type, Lsn Lsn, byte[] Payload)> _added = [];
     private readonly HashSet<HintTarget> _lost = [];
+    private readonly List<Interfaces.Eventual.Hint> _hints = [];
+
+    // Each hint asks for the sums, and a flush behind a slow disk has thousands of hints. So they are kept.
+    private readonly Dictionary<Guid, long> _bytesByTarget = [];
+    private long _bytes;
 
     public WalBatch Records { get; } = new();
 
@@ -97,15 +102,23 @@ internal sealed class HintBatch(HintState state, Lsn last, Func<Interfaces.Keys.
     public HintState State => state;
 
     /// <summary>The hints that the batch adds.</summary>
-    public List<Interfaces.Eventual.Hint> Added { get; } = [];
+    public IReadOnlyList<Interfaces.Eventual.Hint> Added => _hints;
 
     /// <summary>Bytes of all hints, including those of the batch.</summary>
-    public long Bytes => state.Bytes + Added.Sum(BytesIn);
+    public long Bytes => state.Bytes + _bytes;
 
     public Dictionary<RangeId, long> Closing { get; } = [];
 
-    public long BytesOf(Guid target) =>
-        state.BytesOf(target) + Added.Where(hint => hint.Target.Id == target).Sum(BytesIn);
+    public long BytesOf(Guid target) => state.BytesOf(target) + _bytesByTarget.GetValueOrDefault(target);
+
+    public void Keep(Interfaces.Eventual.Hint hint)
+    {
+        Add(HintRecordType.Keep, StoredHint.Encode(now(), hint));
+        _hints.Add(hint);
+        var bytes = hint.Key.Length + hint.State.Length;
+        _bytes += bytes;
+        _bytesByTarget[hint.Target.Id] = _bytesByTarget.GetValueOrDefault(hint.Target.Id) + bytes;
+    }
 
     public bool IsLost(HintTarget target) => state.Lost.Contains(target) || _lost.Contains(target);
 
@@ -131,6 +144,4 @@ internal sealed class HintBatch(HintState state, Lsn last, Func<Interfaces.Keys.
     }
 
     public void Dispose() => Records.Dispose();
-
-    private static long BytesIn(Interfaces.Eventual.Hint hint) => hint.Key.Length + hint.State.Length;
 }

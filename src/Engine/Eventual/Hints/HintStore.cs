@@ -352,8 +352,7 @@ public sealed class HintStore : IDisposable
             return new(HintOutcome.OverQuota, "the node's memory is full");
         }
 
-        batch.Add(HintRecordType.Keep, StoredHint.Encode(_clock.Now(), hint));
-        batch.Added.Add(hint);
+        batch.Keep(hint);
         return new(HintOutcome.Stored, "");
     }
 
