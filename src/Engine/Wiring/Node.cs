@@ -18,7 +18,7 @@ internal sealed class Node : IDisposable
     public Node(NodeEnvironment host)
     {
         // Leaders report to recovery, and recovery calls leaders. No leader exists before the constructor has ended.
-        Reports = new(range => Requests!.Regions.UnreachableRegionOf(range), () => Requests!.Recovery);
+        Reports = new(range => Requests!.Regions.UnreachableRegionOf(range), () => Requests!.Recovery, host.Scheduler);
         var dispatcher = new EnvelopeDispatcher(this, host.Nodes, host.Profiler, host.Log<EnvelopeDispatcher>());
         Mail = new(
             new(host.Settings.Name, host.Carrier, dispatcher, host.Bounds.Mail, host.Scheduler, host.Secrets, host.Time)

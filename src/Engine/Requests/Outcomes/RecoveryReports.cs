@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -16,8 +17,12 @@ namespace GrainDb.Engine.Outcomes;
 /// Called only after the node has started, because the catalog that it needs is read from leaders too.
 /// </param>
 /// <param name="recovery">Likewise.</param>
-internal sealed class RecoveryReports(Func<RangeId, string?> unreachableRegionOf, Func<TransactionRecovery> recovery)
-    : ITransactionRecovery
+/// <param name="scheduler">Runs the questions to anchors that requests share.</param>
+internal sealed class RecoveryReports(
+    Func<RangeId, string?> unreachableRegionOf,
+    Func<TransactionRecovery> recovery,
+    IScheduler scheduler
+) : ITransactionRecovery
 {
     private const int MaxWaiting = 10_000;
 
@@ -25,6 +30,10 @@ internal sealed class RecoveryReports(Func<RangeId, string?> unreachableRegionOf
 
     private readonly ConcurrentDictionary<(TransactionId Transaction, bool IsCommitted), bool> _reported = new();
     private readonly Channel<Report> _waiting = Channel.CreateBounded<Report>(MaxWaiting);
+    private readonly Lock _gate = new();
+
+    /// <summary>The transactions about which requests are asking their anchors. The gate guards it.</summary>
+    private readonly Dictionary<TransactionId, Question> _questions = [];
 
     /// <summary>
     /// What one leader found: an intent, or a commit that it decided and that is not resolved in all ranges.
@@ -59,8 +68,35 @@ internal sealed class RecoveryReports(Func<RangeId, string?> unreachableRegionOf
             )
         );
 
-    public Task<bool> IsUndecidedAsync(TransactionId transaction, RangeId[] participants, Timestamp deadline) =>
-        recovery().IsUndecidedAsync(transaction, participants, deadline, AnchorTimeout);
+    /// <remarks>
+    /// All writers of a busy key meet the same intent, so they share their questions. None takes the answer to a
+    /// question that was sent before it asked, because the anchor may have committed since.
+    /// </remarks>
+    public async Task<bool> IsUndecidedAsync(TransactionId transaction, RangeId[] participants, Timestamp deadline)
+    {
+        Question? question;
+        lock (_gate)
+        {
+            if (!_questions.TryGetValue(transaction, out question))
+                _questions[transaction] = question = new(new(scheduler, AskAsync));
+            question.Callers++;
+        }
+
+        try
+        {
+            return await question.Rounds.NextAsync();
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                if (--question.Callers == 0)
+                    _questions.Remove(transaction);
+            }
+        }
+
+        Task<bool> AskAsync() => recovery().IsUndecidedAsync(transaction, participants, deadline, AnchorTimeout);
+    }
 
     public string? UnreachableRegionOf(RangeId anchor) => unreachableRegionOf(anchor);
 
@@ -75,5 +111,12 @@ internal sealed class RecoveryReports(Func<RangeId, string?> unreachableRegionOf
     {
         if (_reported.TryAdd(report.Key, true) && !_waiting.Writer.TryWrite(report))
             _reported.TryRemove(report.Key, out _);
+    }
+
+    private sealed class Question(SharedRounds<bool> rounds)
+    {
+        public SharedRounds<bool> Rounds => rounds;
+
+        public int Callers { get; set; }
     }
 }
