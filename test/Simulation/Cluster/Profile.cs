@@ -133,7 +133,8 @@ internal sealed record Profile
     public NodeBounds Bounds =>
         new()
         {
-            Capacity = Capacity,
+            // A run has only some keys, so a single deleted one must be worth skipping.
+            Capacity = Capacity with { MinDeadKeys = 1, EmptyIntervals = 3 },
             CheckpointBlockBytes = CheckpointBlockBytes,
             MaxResolutions = MaxResolutions,
             MaxLeaseKeys = MaxLeaseKeys,

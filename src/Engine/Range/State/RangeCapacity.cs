@@ -33,6 +33,12 @@ internal sealed record RangeCapacity
     /// <summary>The most rows that a scan reads while it holds the gate, or in one turn of the lane.</summary>
     public int SliceRows { get; init; } = 512;
 
+    /// <summary>The intervals without live keys that scans skip.</summary>
+    public int EmptyIntervals { get; init; } = Mvcc.EmptyIntervals.DefaultMaxIntervals;
+
+    /// <summary>From so many deleted or expired keys in a row on, their interval is remembered.</summary>
+    public int MinDeadKeys { get; init; } = Mvcc.EmptyIntervals.DefaultMinKeys;
+
     /// <summary>
     /// A factor for the times in which a leader keeps the versions that snapshots may be using: after a transaction's
     /// read, and after its election.

@@ -160,6 +160,7 @@ public sealed partial class RangeReplica : IRunOwner
                     || !stack.TryReplace(new(RunFiles!, [], old), mended)
                 )
                     return false;
+                _state.Store.Table.EmptyIntervals.Clear();
                 foreach (var _ in basis.GivenUp)
                 {
                     _state.GivenUp.Dequeue();

@@ -17,7 +17,7 @@ namespace GrainDb.Engine.State;
 internal sealed class RangeState(RangeCapacity capacity)
 {
     /// <summary>The versions of all keys.</summary>
-    public VersionStore Store { get; } = new();
+    public VersionStore Store { get; } = new(new(capacity.MinDeadKeys, capacity.EmptyIntervals));
 
     /// <summary>Intents, decisions and results.</summary>
     public TransactionState Transactions { get; } = new(capacity);

@@ -26,11 +26,14 @@ public sealed partial class MvccStore
         return store;
     }
 
-    /// <summary>An empty store that goes on with this one's threshold, and with what it remembers for feeds.</summary>
+    /// <summary>
+    /// An empty store that goes on with this one's threshold, and with what it remembers for scans and feeds.
+    /// </summary>
     internal MvccStore NewSuccessor() =>
         new()
         {
             GcThreshold = GcThreshold,
+            EmptyIntervals = EmptyIntervals,
             _expiries = _expiries,
             _recent = _recent?.Restart(Newest),
         };

@@ -77,6 +77,10 @@ public sealed partial class MvccStore
     /// </summary>
     public bool CollectionPending => _collector.IsPending(CollectableThreshold);
 
+    /// <summary>What scans may skip, in this store and in all layers under it.</summary>
+    internal EmptyIntervals EmptyIntervals { get; init; } =
+        new(EmptyIntervals.DefaultMinKeys, EmptyIntervals.DefaultMaxIntervals);
+
     // For tests of the structure.
     internal (VersionSlabs Slabs, VersionTree Tree, VersionCounters Counters) Parts => (_slabs, _tree, _counters);
 
@@ -276,6 +280,20 @@ public sealed partial class MvccStore
         bool reverse,
         bool keysOnly,
         List<MvccRow> into
+    ) => ScanAndReport(start, end, hasEnd, at, limit, maxBytes, reverse, keysOnly, into, finder: null);
+
+    /// <summary>Does the same, and reports each key that it passes to a finder.</summary>
+    internal MvccScanResult ScanAndReport(
+        ReadOnlySpan<byte> start,
+        ReadOnlySpan<byte> end,
+        bool hasEnd,
+        Timestamp at,
+        int limit,
+        int maxBytes,
+        bool reverse,
+        bool keysOnly,
+        List<MvccRow> into,
+        DeadKeyFinder? finder
     )
     {
         ThrowIfCollected(at);
@@ -285,7 +303,7 @@ public sealed partial class MvccStore
             return default;
         var from = _tree.Seek(start, ulong.MaxValue);
         var to = hasEnd ? _tree.Seek(end, ulong.MaxValue) : TreePosition.End;
-        var scanner = new VersionScanner(_slabs, _tree, at.Value, limit, maxBytes, keysOnly, into);
+        var scanner = new VersionScanner(_slabs, _tree, at.Value, limit, maxBytes, keysOnly, into, finder);
         return reverse ? scanner.Reverse(from, to) : scanner.Forward(from, to);
     }
 
@@ -536,6 +554,7 @@ public sealed partial class MvccStore
             && newer.Entry.Timestamp <= GcThreshold.Value
         )
             return false;
+        EmptyIntervals.NoteVersion(key);
         Insert(position, key, timestamp, tombstone, expiresAt, value);
         _recent?.Add(key, timestamp);
         if (expiresAt != 0)

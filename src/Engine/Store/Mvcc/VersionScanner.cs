@@ -22,6 +22,7 @@ internal ref struct VersionScanner
     private readonly int _maxBytes;
     private readonly bool _keysOnly;
     private readonly List<MvccRow> _into;
+    private readonly DeadKeyFinder? _finder;
     private int _rows;
     private long _bytes;
     private int _examined;
@@ -33,7 +34,8 @@ internal ref struct VersionScanner
         int limit,
         int maxBytes,
         bool keysOnly,
-        List<MvccRow> into
+        List<MvccRow> into,
+        DeadKeyFinder? finder
     )
     {
         _slabs = slabs;
@@ -43,6 +45,7 @@ internal ref struct VersionScanner
         _maxBytes = maxBytes;
         _keysOnly = keysOnly;
         _into = into;
+        _finder = finder;
     }
 
     private readonly bool IsFull =>
@@ -83,6 +86,7 @@ internal ref struct VersionScanner
                     if (IsFull)
                         return Result(leaf.Entries[index].Key(_slabs));
                     steps = 0;
+                    Pass(leaf.Entries[index]);
                 }
 
                 _examined++;
@@ -124,6 +128,7 @@ internal ref struct VersionScanner
             if (IsFull)
                 return Result(position.Entry.Key(_slabs));
             position = ReverseKey(Before(position));
+            Pass(position.Entry);
         }
 
         return Result([]) with
@@ -159,6 +164,14 @@ internal ref struct VersionScanner
         if (visible.Leaf is not null && visible.Entry.IsLiveAt(_slabs, _at))
             Add(visible.Entry);
         return position;
+    }
+
+    private readonly void Pass(in VersionEntry newest)
+    {
+        if (newest.Timestamp <= _at && !newest.IsLiveAt(_slabs, _at))
+            _finder?.PassDead();
+        else
+            _finder?.PassOther(_slabs.Keys.Memory(newest.KeyPage, newest.KeyOffset, newest.KeyLength));
     }
 
     private readonly bool ContinuesKey(TreePosition position) =>

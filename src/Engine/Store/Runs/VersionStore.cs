@@ -10,10 +10,10 @@ namespace GrainDb.Engine.Runs;
 /// is that of one <see cref="MvccStore"/> with all versions. The replica's gate guards it, and nothing here waits for
 /// the disk.
 /// </summary>
-internal sealed partial class VersionStore : IDisposable
+internal sealed partial class VersionStore(EmptyIntervals emptyIntervals) : IDisposable
 {
     /// <summary>Takes all new versions. Above layers it must not be collected, or read alone.</summary>
-    public MvccStore Table { get; private set; } = new();
+    public MvccStore Table { get; private set; } = new() { EmptyIntervals = emptyIntervals };
 
     /// <summary>Null while the table has all versions.</summary>
     public LayerStack? Stack { get; private set; }

@@ -42,7 +42,8 @@ internal sealed class DiskReplica
         bool isUnfilled = false,
         RunSizes? sizes = null,
         bool replays = true,
-        IWalFileSystem? through = null
+        IWalFileSystem? through = null,
+        RangeCapacity? capacity = null
     )
     {
         var (time, memory) = (new FakeTimeProvider(), new MemoryGuard("node1", budget));
@@ -56,6 +57,7 @@ internal sealed class DiskReplica
             Runs = Storage,
             IsUnfilled = isUnfilled,
             CheckpointBlockBytes = 500,
+            Capacity = capacity ?? RangeCapacity.Default,
         };
         Replica = RangeReplica.Open(
             options,
@@ -151,7 +153,7 @@ internal sealed class DiskReplica
     /// <summary>Fills the new replica of the unfinished split, on the same disk.</summary>
     public DiskReplica Fill(string directory)
     {
-        var right = new DiskReplica(Disk, directory, isUnfilled: true);
+        var right = new DiskReplica(Disk, directory, isUnfilled: true, capacity: Replica.Options.Capacity);
         Assert.True(right.Acceptor.TryFill(Replica, Replica.UnfinishedSplit!, CancellationToken.None));
         return right;
     }

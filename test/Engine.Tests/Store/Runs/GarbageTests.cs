@@ -406,13 +406,13 @@ public sealed class GarbageTests
 
         Assert.Equal((0, 500), (Examined(), replica.Content().Count));
 
-        int Examined() =>
-            replica
-                .Replica.Walk(
-                    (versions, _) =>
-                        versions.Scan(new(DiskReplica.Bytes("queue"), null, new(40), 1, 1000, isReverse), [])
-                )
-                .Examined;
+        // Writes among the deleted keys have the same effect: each scan must step over them again.
+        int Examined()
+        {
+            replica.Replica.Store.Table.EmptyIntervals.Clear();
+            var head = new ScanSlice(DiskReplica.Bytes("queue"), null, new(40), 1, 1000, isReverse);
+            return replica.Replica.Walk((versions, _) => versions.Scan(head, [])).Examined;
+        }
     }
 
     [Theory]

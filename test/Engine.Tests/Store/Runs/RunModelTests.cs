@@ -1,5 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.State;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation;
@@ -36,10 +37,13 @@ public sealed class RunModelTests
 
     private sealed class History(int seed)
     {
+        /// <summary>The model has too few keys to skip any.</summary>
+        private static readonly RangeCapacity Skipping = new() { MinDeadKeys = 1, EmptyIntervals = 8 };
+
         private readonly Random _random = new(seed);
         private readonly List<RunMerge> _merges = [];
         private readonly HashSet<ulong> _used = [];
-        private DiskReplica _actual = new(new());
+        private DiskReplica _actual = new(new(), capacity: Skipping);
         private DiskReplica _model = new(new());
         private (byte[] Start, byte[]? End) _bounds = ([], null);
         private ulong _now = 100;
@@ -174,7 +178,8 @@ public sealed class RunModelTests
             _actual = new(
                 replica.Disk.AfterPowerLoss(CrashOutcome.Random(_random.Next())),
                 replica.Directory,
-                AnyBudget()
+                AnyBudget(),
+                capacity: Skipping
             );
         }
 

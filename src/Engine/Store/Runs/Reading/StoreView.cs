@@ -19,6 +19,7 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
         IDisposable
 {
     private readonly RunHold _hold = layers.Directory.Hold(layers.Runs);
+    private readonly long? _watch = table?.EmptyIntervals.Watch();
 
     public Layers Layers => layers;
 
@@ -77,10 +78,25 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     public MvccScanResult Scan(ScanSlice slice, List<MvccRow> into)
     {
         ThrowIfCollected(slice.At);
-        return ScanUnchecked(slice, into);
+        if (table is null)
+            return ScanUnchecked(slice, into);
+        var finder = new DeadKeyFinder(table.EmptyIntervals.MinKeys, slice.IsReverse);
+        var parts = PartsToRead(new(slice.Start, slice.End), slice.At);
+        var result = SkippingScans.Scan(slice with { Finder = finder }, parts, finder, part =>
+            ScanUnchecked(part, into)
+        );
+        if (finder.Found is { } found)
+        {
+            lock (Gate)
+                table.EmptyIntervals.Learn(found, slice.At, _watch);
+        }
+
+        return result;
     }
 
-    /// <summary>For a caller who checks the threshold later. Much garbage on the way makes its removal due.</summary>
+    /// <summary>
+    /// For a caller who checks the threshold later. It skips no keys. Much garbage on the way makes its removal due.
+    /// </summary>
     public MvccScanResult ScanUnchecked(ScanSlice slice, List<MvccRow> into)
     {
         var result = VersionScans.Scan(NewCursor(ReadMode.ThroughCache), slice, into, threshold, out var garbage);
@@ -105,18 +121,15 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     {
         var rows = new List<MvccRow>();
         var cursor = NewCursor(ReadMode.ThroughCache, part => part.Newest > after && part.Oldest <= upTo);
-        for (cursor.Seek(start, upTo); rows.Count < limit && cursor.IsBefore(end); cursor.Next())
+        foreach (var (from, to) in PartsToRead(new(start, end), after).TakeWhile(_ => rows.Count < limit))
         {
-            if (cursor.Timestamp > after && cursor.Timestamp <= upTo)
-                rows.Add(
-                    new(
-                        cursor.Key.ToArray(),
-                        cursor.Head with
-                        {
-                            Value = withOrigins ? StoredValue.HeadOf(cursor.Read().Value).ToArray() : default,
-                        }
-                    )
-                );
+            for (cursor.Seek(from, upTo); rows.Count < limit && cursor.IsBefore(to); cursor.Next())
+            {
+                if (cursor.Timestamp <= after || cursor.Timestamp > upTo)
+                    continue;
+                var origin = withOrigins ? StoredValue.HeadOf(cursor.Read().Value).ToArray() : default;
+                rows.Add(new(cursor.Key.ToArray(), cursor.Head with { Value = origin }));
+            }
         }
 
         return rows;
@@ -171,6 +184,12 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     public void Dispose() => _hold.Dispose();
 
     private static ChangeCursor PlaceOf(VersionCursor cursor) => new(cursor.Key.ToArray(), cursor.Timestamp);
+
+    private List<KeySpan> PartsToRead(KeySpan keys, Timestamp at)
+    {
+        lock (Gate)
+            return table?.EmptyIntervals.Subtract(keys, at) ?? [keys];
+    }
 
     private void ThrowIfCollected(Timestamp at)
     {

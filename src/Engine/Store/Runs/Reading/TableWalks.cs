@@ -10,18 +10,29 @@ internal sealed class TableWalks(MvccStore table) : IVersionWalks
     public MvccVersion? Get(ReadOnlySpan<byte> key, Timestamp at) =>
         table.TryGet(key, at, out var version) ? version : null;
 
-    public MvccScanResult Scan(ScanSlice slice, List<MvccRow> into) =>
-        table.Scan(
-            slice.Start,
-            slice.End,
-            slice.End is not null,
-            slice.At,
-            slice.Limit,
-            slice.MaxBytes,
-            slice.IsReverse,
-            slice.IsKeysOnly,
-            into
+    public MvccScanResult Scan(ScanSlice slice, List<MvccRow> into)
+    {
+        table.ThrowIfCollected(slice.At);
+        var empty = table.EmptyIntervals;
+        var finder = new DeadKeyFinder(empty.MinKeys, slice.IsReverse);
+        var result = SkippingScans.Scan(slice, empty.Subtract(new(slice.Start, slice.End), slice.At), finder, part =>
+            table.ScanAndReport(
+                part.Start,
+                part.End,
+                part.End is not null,
+                part.At,
+                part.Limit,
+                part.MaxBytes,
+                part.IsReverse,
+                part.IsKeysOnly,
+                into,
+                finder
+            )
         );
+        if (finder.Found is { } found)
+            empty.Learn(found, slice.At, watch: null);
+        return result;
+    }
 
     public List<MvccRow> Between(
         byte[] start,
@@ -32,8 +43,14 @@ internal sealed class TableWalks(MvccStore table) : IVersionWalks
         bool withOrigins
     )
     {
+        table.ThrowIfCollected(after);
         var rows = new List<MvccRow>();
-        table.Changes(start, end, end is not null, after, upTo, limit, rows);
+        foreach (var part in table.EmptyIntervals.Subtract(new(start, end), after))
+        {
+            if (rows.Count < limit)
+                table.Changes(part.Start, part.End, part.End is not null, after, upTo, limit - rows.Count, rows);
+        }
+
         return rows;
     }
 

@@ -21,15 +21,18 @@ internal static class VersionScans
         garbage = 0;
         var (rows, bytes, examined, bound) = (0, 0L, 0, slice.End);
         if (!slice.IsReverse)
-            cursor.Seek(slice.Start, slice.At);
+            cursor.Seek(slice.Start, Timestamp.Max);
         for (; TryNextKey(cursor, slice, bound, out var key); examined++)
         {
             if (rows >= slice.Limit || bytes >= slice.MaxBytes || examined >= MvccLimits.MaxExaminedPerSlice)
                 return new(slice.IsReverse ? bound : key.ToArray(), rows, bytes, examined);
             if (slice.IsReverse)
-                cursor.Seek(bound = key.ToArray(), slice.At);
+                cursor.Seek(bound = key.ToArray(), Timestamp.Max);
+            if (cursor.Timestamp <= slice.At && !cursor.Head.IsLiveAt(slice.At))
+                slice.Finder?.PassDead();
             else
-                cursor.SkipTo(key.Span, slice.At);
+                slice.Finder?.PassOther(key);
+            cursor.SkipTo(key.Span, slice.At);
             if (!cursor.IsAt(key.Span))
                 continue;
             if (cursor.Head.IsLiveAt(slice.At))
@@ -87,4 +90,7 @@ internal readonly record struct ScanSlice(
 {
     /// <summary>Receives the deleted and expired versions that decide their keys; null if nobody needs them.</summary>
     public List<MvccRow>? Dead { get; init; }
+
+    /// <summary>Hears of each key that the scan passes; null if nobody learns from the scan.</summary>
+    public DeadKeyFinder? Finder { get; init; }
 }
