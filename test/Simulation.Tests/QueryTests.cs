@@ -1,3 +1,4 @@
+using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Queries;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Queries;
@@ -55,5 +56,15 @@ public sealed class QueryTests
             each => QueryRun.One(each, Trace.None).Violation?.Contains(property, StringComparison.Ordinal) == true,
             maxSeeds: 40
         );
+    }
+
+    [LongTheory]
+    [InlineData(nameof(EmptyIntervalFaults.IgnoreWrites), 1)]
+    [InlineData(nameof(EmptyIntervalFaults.SkipAtOlderSnapshot), 1)]
+    public void A_scan_that_skips_live_keys_is_noticed(string error, int seed)
+    {
+        using var made = DeliberateErrors.Make(typeof(EmptyIntervalFaults), error);
+
+        SeedSearch.Notices(error, seed, each => QueryRun.One(each, Trace.None).Violation is not null, maxSeeds: 40);
     }
 }
