@@ -27,7 +27,9 @@ internal sealed record ScanCursor(ulong QueryHash, Timestamp ReadTimestamp, byte
 {
     private const byte Version = 1;
     private const int HeaderLength = 17;
-    private const int MaxResumeKey = 8 + KeyLimits.MaxKeyBytes + 8;
+
+    /// <summary>A hash, a key, the zero of a position just behind it, and a restored keyspace's mark.</summary>
+    private const int MaxResumeKey = 8 + KeyLimits.MaxKeyBytes + 1 + 8;
 
     /// <summary>Hashes a query without its limit, which can differ between pages.</summary>
     public static ulong Hash(string keyspace, ScanQuery query)
