@@ -101,6 +101,7 @@ internal sealed class NodeAccess(
         var query = new ChangeFeedQuery(keyspace, prefix, new(after, Delivered: 0, Incarnation: 0), IsConnected: true);
         var opening = await RunAsync(() => Changes.OpenAsync(query, timeout, cancellationToken), cancellationToken);
         await using var stream = opening.Stream ?? throw new GrainDbException(opening.Failure!);
+        var slice = new TimeSlice();
         while (true)
         {
             ObjectDisposedException.ThrowIf(HasStopped, typeof(LocalDatabase));
@@ -108,7 +109,10 @@ internal sealed class NodeAccess(
             if (batch.End is { } end)
                 throw new GrainDbException(end);
             foreach (var change in batch.Changes)
+            {
                 yield return change;
+                await slice.YieldIfOverAsync();
+            }
         }
     }
 

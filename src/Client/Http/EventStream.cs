@@ -1,3 +1,5 @@
+using GrainDb.Shared;
+
 namespace GrainDb.Client.Http;
 
 /// <summary>An open stream of events.</summary>
@@ -10,6 +12,7 @@ internal sealed class EventStream : IDisposable
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(15);
 
     private readonly EventParser _parser = new();
+    private readonly TimeSlice _slice = new();
     private readonly Transport _transport;
     private readonly HttpResponseMessage _response;
     private readonly CancellationTokenRegistration _disposal;
@@ -42,6 +45,7 @@ internal sealed class EventStream : IDisposable
     /// <exception cref="ObjectDisposedException">The client is disposed.</exception>
     public async Task<ServerEvent?> NextAsync()
     {
+        await _slice.YieldIfOverAsync();
         _transport.ThrowIfDisposed();
         try
         {
