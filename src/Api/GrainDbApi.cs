@@ -72,6 +72,7 @@ public static class GrainDbApi
         services.TryAddSingleton(TimeProvider.System);
         services.AddMetrics();
         services.AddSingleton(options);
+        services.TryAddSingleton<OverloadRefusals>();
         services.AddSingleton<ApiInstruments>();
         services.AddSingleton<Operations>();
         services.AddSingleton<NodeStop>();

@@ -38,6 +38,7 @@ internal static class NodeServices
         typeof(IKeyspaceDirectory),
         typeof(IClusterView),
         typeof(IClusterTopology),
+        typeof(OverloadRefusals),
         typeof(TimeProvider),
         typeof(ILoggerFactory),
         typeof(IApiKeyStore),

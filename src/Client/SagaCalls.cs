@@ -36,7 +36,9 @@ internal static class SagaCalls
     /// <summary>Waits for the end, for a part of the client's time limit.</summary>
     /// <remarks>An attempt has at least half of the time limit, and an answer needs some of that.</remarks>
     public static Call Wait(string id, TimeSpan timeout) =>
-        Call.Harmless(HttpMethod.Get, $"{PathOf(id)}?wait={Durations.Format(timeout / 4)}").Named("saga.wait");
+        Call.Harmless(HttpMethod.Get, $"{PathOf(id)}?wait={Durations.Format(timeout / 4)}")
+            .Named("saga.wait")
+            .SkippingQueue();
 
     public static Call List(SagaFilter filter, string? cursor)
     {

@@ -39,14 +39,20 @@ internal sealed class BundleApi(
         logger
     );
     private readonly ProblemMiddleware _transact = new(operations.Endpoint("transact", transact.PostAsync), logger);
-    private readonly ProblemMiddleware _begin = new(operations.Endpoint("txn_begin", transactions.BeginAsync), logger);
-    private readonly ProblemMiddleware _read = new(operations.Endpoint("txn_get", transactionKeys.GetAsync), logger);
+    private readonly ProblemMiddleware _begin = new(
+        operations.EndpointWithOwnRoom("txn_begin", transactions.BeginAsync),
+        logger
+    );
+    private readonly ProblemMiddleware _read = new(
+        operations.EndpointWithOwnRoom("txn_get", transactionKeys.GetAsync),
+        logger
+    );
     private readonly ProblemMiddleware _commit = new(
-        operations.Endpoint("txn_commit", transactions.CommitAsync),
+        operations.EndpointWithOwnRoom("txn_commit", transactions.CommitAsync),
         logger
     );
     private readonly ProblemMiddleware _rollback = new(
-        operations.Endpoint("txn_rollback", transactions.RollbackAsync),
+        operations.EndpointWithOwnRoom("txn_rollback", transactions.RollbackAsync),
         logger
     );
 

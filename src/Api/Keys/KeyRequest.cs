@@ -27,12 +27,12 @@ internal readonly record struct KeyRequest(
     public const string Key64Parameter = "key64";
     public const string ExplainParameter = "explain";
     public const string SessionHeader = "GrainDb-Session";
-    public const string TimeoutHeader = "GrainDb-Timeout";
+    public const string TimeoutHeader = RequestTimeout.Header;
     public const string ContextHeader = "GrainDb-Context";
 
-    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
-    public static readonly TimeSpan MinTimeout = TimeSpan.FromMilliseconds(1);
-    public static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan DefaultTimeout = RequestTimeout.Default;
+    public static readonly TimeSpan MinTimeout = RequestTimeout.Min;
+    public static readonly TimeSpan MaxTimeout = RequestTimeout.Max;
 
     public string Keyspace => Address.Keyspace;
 
@@ -61,10 +61,7 @@ internal readonly record struct KeyRequest(
         );
     }
 
-    public static TimeSpan ReadTimeout(IHeaderDictionary headers) =>
-        Headers.Single(headers, TimeoutHeader) is { } text
-            ? Duration.Read(TimeoutHeader, text, MinTimeout, MaxTimeout)
-            : DefaultTimeout;
+    public static TimeSpan ReadTimeout(IHeaderDictionary headers) => RequestTimeout.Read(headers);
 
     /// <inheritdoc cref="KeyAddress.RequireKey"/>
     public byte[] RequireKey() => Address.RequireKey();

@@ -42,7 +42,7 @@ internal static class OrderRoutes
             .WithResponseHeader("Location", "The order.")
             .WithErrors([.. Calls, .. Bodies, ErrorCode.MemoryFull, ErrorCode.RegionNotFound]);
         routes
-            .Map("GET", "/v1/orders/{id}", operations.Endpoint("order_get", orders.GetAsync))
+            .Map("GET", "/v1/orders/{id}", operations.EndpointWithOwnRoom("order_get", orders.GetAsync))
             .Described()
             .WithName("getOrder")
             .WithSummary("Get an order")

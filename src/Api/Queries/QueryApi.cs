@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
@@ -6,6 +7,7 @@ using GrainDb.Api.Requests;
 using GrainDb.Api.Telemetry;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Queries;
+using GrainDb.Shared.Admission;
 using GrainDb.Shared.Rows;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -16,6 +18,9 @@ namespace GrainDb.Api.Queries;
 /// <summary>The route of queries.</summary>
 internal sealed class QueryApi(IQueries queries, TimeProvider time)
 {
+    /// <summary>A shorter wait is no sign of a late index, and not worth a header.</summary>
+    private static readonly TimeSpan NotableIndexWait = TimeSpan.FromMilliseconds(10);
+
     public void Map(IEndpointRouteBuilder routes, Operations operations) =>
         routes
             .MapKey("POST", operations.Endpoint("query", AnswerAsync), inPath: false, "/v1/query")
@@ -37,6 +42,7 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
             .WithResponseHeader(KeyHeaders.StalenessMs, "The most that the snapshot is behind the present.")
             .WithResponseHeader(KeyHeaders.ServedBy, "The last replica that a scan read; absent with an index.")
             .WithResponseHeader(KeyHeaders.Session, "The session's new token.")
+            .WithResponseHeader(AdmissionQueue.IndexWaitHeader, "How long it waited for its index; absent below 10.")
             .WithErrors([
                 .. KeyRouteDocs.ReadErrors,
                 ErrorCode.RequestTooLarge,
@@ -108,6 +114,11 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
             page.ServedBy,
             request.Session
         );
+        if (result.IndexWait >= NotableIndexWait)
+            context.Response.Headers[AdmissionQueue.IndexWaitHeader] = result.IndexWait.TotalMilliseconds.ToString(
+                "0",
+                CultureInfo.InvariantCulture
+            );
         if (!query.CountOnly && ScanAnswers.FormOf(context.Request) == PageForm.Rows)
         {
             await RowAnswers.WriteAsync(context, page.Items, query.KeysOnly, WriteMembers);

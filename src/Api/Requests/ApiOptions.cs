@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Keys;
+using GrainDb.Shared.Admission;
 
 namespace GrainDb.Api;
 
@@ -35,6 +36,9 @@ public sealed class ApiOptions
 
     /// <summary>The memory for the bodies of operations that run, with their copies.</summary>
     internal long TransitBytes { get; set; } = long.MaxValue;
+
+    /// <summary>Null if the server lets no new connections wait.</summary>
+    internal IWaitingConnections? Connections { get; set; }
 
     /// <summary>Whether every request needs an API key.</summary>
     internal bool RequiresKeys { get; set; }

@@ -36,8 +36,8 @@ internal static class SagaRoutes
         routes.MapDefinitions(operations, definitions);
         routes.MapStart(operations.Endpoint("saga_start", sagas.StartAsync));
         routes.MapList(operations.Endpoint("saga_list", sagas.ListAsync));
-        routes.MapGet(operations.Endpoint("saga_find", sagas.GetAsync));
-        routes.MapHistory(operations.Endpoint("saga_history", sagas.HistoryAsync));
+        routes.MapGet(operations.EndpointWithOwnRoom("saga_find", sagas.GetAsync));
+        routes.MapHistory(operations.EndpointWithOwnRoom("saga_history", sagas.HistoryAsync));
         routes.MapEvents(events.GetAsync);
         routes.MapActions(operations, actions);
         routes.MapStepActions(operations, actions);

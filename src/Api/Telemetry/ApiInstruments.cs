@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using GrainDb.Api.Errors;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
 
 namespace GrainDb.Api.Telemetry;
 
@@ -19,11 +20,13 @@ internal sealed class ApiInstruments : IDisposable
     private static readonly KeyValuePair<string, object?> OkOutcome = new("outcome", "ok");
     private static readonly KeyValuePair<string, object?> OkCode = new("code", "ok");
 
+    private readonly OverloadRefusals _refusals;
     private readonly Meter _meter;
     private readonly Histogram<double> _duration;
 
-    public ApiInstruments(IMeterFactory meters)
+    public ApiInstruments(IMeterFactory meters, OverloadRefusals refusals)
     {
+        _refusals = refusals;
         _meter = meters.Create(MeterName);
         _duration = _meter.CreateHistogram(
             DurationName,
@@ -58,6 +61,8 @@ internal sealed class ApiInstruments : IDisposable
 
     public void Record(string operation, Failure? failure, long started)
     {
+        if (failure is { Code: ErrorCode.Overloaded })
+            _refusals.Add();
         if (!_duration.Enabled)
             return;
         var seconds = Stopwatch.GetElapsedTime(started).TotalSeconds;

@@ -1,9 +1,12 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Globalization;
 using System.Runtime.CompilerServices;
 using GrainDb.Api.Access;
 using GrainDb.Api.Errors;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Shared.Admission;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -19,36 +22,101 @@ internal delegate ValueTask<Failure?> Operation(HttpContext context);
 /// </summary>
 internal sealed class Operations(ApiOptions options, ApiInstruments instruments, TimeProvider time)
 {
+    /// <summary>So many operations of one name may always run.</summary>
+    public const int LeastRunning = 64;
+
     /// <summary>A body is also in memory as a record, in a batch, and in the messages to the other replicas.</summary>
     private const int CopiesOfBody = 4;
 
     /// <summary>The limit of operations is enough for bodies up to this size.</summary>
     private const int UncountedBodyBytes = 1024;
 
+    private static readonly Failure NotAdmitted = Failure.NotApplied(
+        ErrorCode.Overloaded,
+        "This node gets more such requests than the cluster answers. Try again later, and send less at once."
+    );
+
     private readonly TransitRoom _transit = new(options.TransitBytes / CopiesOfBody, time);
     private readonly StrongBox<int> _running = new();
 
-    public RequestDelegate Endpoint(string name, Operation operation) =>
-        context => RunAsync(name, operation, _running, context);
+    // By name, because an operation can have several routes, and also comes in bundles.
+    private readonly ConcurrentDictionary<string, AdmissionQueue> _queues = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, StrongBox<int>> _ownRooms = new(StringComparer.Ordinal);
 
-    /// <summary>For an operation that no load of other operations may keep out. It has the limit for itself.</summary>
-    public RequestDelegate EndpointWithOwnRoom(string name, Operation operation)
+    /// <summary>
+    /// For an operation that waits while too many of its name run. Under overload it is refused instead, because each
+    /// request that waits keeps a connection, and its caller would open another one for the next.
+    /// </summary>
+    public RequestDelegate Endpoint(string name, Operation operation)
     {
-        var running = new StrongBox<int>();
-        return context => RunAsync(name, operation, running, context);
+        var queue = _queues.GetOrAdd(
+            name,
+            new AdmissionQueue(LeastRunning, mostWaitingInOverload: 0, time, options.Connections)
+        );
+        return context => RunAsync(name, operation, _running, queue, context);
     }
 
-    private async Task RunAsync(string name, Operation operation, StrongBox<int> running, HttpContext context)
+    /// <summary>
+    /// For an operation that waits on purpose, or for which others wait. It has no queue, and has the fixed limit for
+    /// itself, so that it neither keeps other operations out nor is kept out by them.
+    /// </summary>
+    public RequestDelegate EndpointWithOwnRoom(string name, Operation operation)
+    {
+        var running = _ownRooms.GetOrAdd(name, new StrongBox<int>());
+        return context => RunAsync(name, operation, running, queue: null, context);
+    }
+
+    /// <summary>Lets a request wait for at most half of its time, and leaves it only the rest.</summary>
+    private async ValueTask<Ticket?> WaitAsync(AdmissionQueue queue, HttpContext context)
+    {
+        var began = time.GetTimestamp();
+        var timeout = RequestTimeout.Read(context.Request.Headers);
+        var ticket = await queue.EnterAsync(timeout / 2, context.RequestAborted);
+        if (ticket is not null)
+            RequestTimeout.Replace(context.Request.Headers, timeout - time.GetElapsedTime(began));
+        return ticket;
+    }
+
+    private static void Leave(AdmissionQueue queue, Ticket ticket, Failure? failure, HttpContext context)
+    {
+        var ending = failure?.Code switch
+        {
+            null => Ending.Succeeded,
+            ErrorCode.IndexNotReady => Ending.Inconclusive,
+            ErrorCode.Overloaded => Ending.Overloaded,
+            _ => Ending.Failed,
+        };
+        _ = int.TryParse(
+            context.Response.Headers[AdmissionQueue.IndexWaitHeader],
+            CultureInfo.InvariantCulture,
+            out var waited
+        );
+        queue.Leave(ticket, ending, TimeSpan.FromMilliseconds(waited));
+    }
+
+    private async Task RunAsync(
+        string name,
+        Operation operation,
+        StrongBox<int> running,
+        AdmissionQueue? queue,
+        HttpContext context
+    )
     {
         var started = Stopwatch.GetTimestamp();
         var (wanted, taken) = (CountedBytes(context.Request.ContentLength), 0L);
         var openEnded = AttachIfOpenEnded(context);
-        Failure? failure;
+        Failure? failure = null;
+        Ticket? ticket = null;
         try
         {
             if (Interlocked.Increment(ref running.Value) > options.MaxConcurrentOperations)
             {
                 failure = Overloaded();
+            }
+            else if (queue is not null && (ticket = queue.TryEnter() ?? await WaitAsync(queue, context)) is null)
+            {
+                context.RequestAborted.ThrowIfCancellationRequested();
+                failure = NotAdmitted;
             }
             else if (wanted > 0 && !await _transit.TakeAsync(wanted))
             {
@@ -66,12 +134,15 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
         }
         catch (Exception exception)
         {
-            instruments.Record(name, ProblemMiddleware.Describe(exception, context.Request.Method), started);
+            failure = ProblemMiddleware.Describe(exception, context.Request.Method);
+            instruments.Record(name, failure, started);
             throw;
         }
         finally
         {
             Interlocked.Decrement(ref running.Value);
+            if (ticket is not null)
+                Leave(queue!, ticket.Value, failure, context);
             taken += openEnded?.Taken ?? 0;
             if (taken > 0)
                 _transit.Give(taken);

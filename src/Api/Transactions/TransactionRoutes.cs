@@ -33,22 +33,22 @@ internal static class TransactionRoutes
         TransactApi transact
     )
     {
-        routes.MapBegin(operations.Endpoint("txn_begin", transactions.BeginAsync));
-        routes.MapFind(operations.Endpoint("txn_find", transactions.FindAsync));
-        routes.MapCommit(operations.Endpoint("txn_commit", transactions.CommitAsync));
-        routes.MapRollback(operations.Endpoint("txn_rollback", transactions.RollbackAsync));
-        routes.MapKeepAlive(operations.Endpoint("txn_keepalive", transactions.KeepAliveAsync));
+        routes.MapBegin(operations.EndpointWithOwnRoom("txn_begin", transactions.BeginAsync));
+        routes.MapFind(operations.EndpointWithOwnRoom("txn_find", transactions.FindAsync));
+        routes.MapCommit(operations.EndpointWithOwnRoom("txn_commit", transactions.CommitAsync));
+        routes.MapRollback(operations.EndpointWithOwnRoom("txn_rollback", transactions.RollbackAsync));
+        routes.MapKeepAlive(operations.EndpointWithOwnRoom("txn_keepalive", transactions.KeepAliveAsync));
 
         var read = KeyRouteDocs.ReadOrScan(
-            operations.Endpoint("txn_get", keys.GetAsync),
-            operations.Endpoint("txn_scan", keys.ScanAsync)
+            operations.EndpointWithOwnRoom("txn_get", keys.GetAsync),
+            operations.EndpointWithOwnRoom("txn_scan", keys.ScanAsync)
         );
         routes.MapGet(read);
         routes.MapScan(read);
         foreach (var inPath in new[] { true, false })
         {
-            routes.MapPut(operations.Endpoint("txn_put", keys.PutAsync), inPath);
-            routes.MapDelete(operations.Endpoint("txn_delete", keys.DeleteAsync), inPath);
+            routes.MapPut(operations.EndpointWithOwnRoom("txn_put", keys.PutAsync), inPath);
+            routes.MapDelete(operations.EndpointWithOwnRoom("txn_delete", keys.DeleteAsync), inPath);
         }
 
         routes.MapTransact(operations.Endpoint("transact", transact.PostAsync));

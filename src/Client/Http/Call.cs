@@ -66,6 +66,9 @@ internal sealed class Call
     /// <summary>Whether its caller can do without it, so that it is not repeated.</summary>
     public bool IsOptional { get; set; }
 
+    /// <summary>Whether it passes the <see cref="CallQueues"/>, as all calls of a transaction do.</summary>
+    public bool SkipsQueue { get; private set; }
+
     public ReadOnlyMemory<byte>? Body { get; init; }
 
     public string? MediaType { get; init; }
@@ -169,6 +172,13 @@ internal sealed class Call
     public Call Named(string operation, string? keyspace = null)
     {
         (Operation, Keyspace) = (operation, keyspace);
+        return this;
+    }
+
+    /// <summary>Marks a call that waits on purpose, or for which others wait.</summary>
+    public Call SkippingQueue()
+    {
+        SkipsQueue = true;
         return this;
     }
 

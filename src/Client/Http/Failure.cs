@@ -12,6 +12,8 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
 {
     public const string NoAnswer = "no_answer";
     public const string UntrustedCertificate = "untrusted_certificate";
+    public const string IndexNotReady = "index_not_ready";
+    public const string Overloaded = "overloaded";
     public const string KeyNotFound = "key_not_found";
     public const string KeyspaceExists = "keyspace_exists";
     public const string VersionMismatch = "version_mismatch";
@@ -75,7 +77,7 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
                 IsUndecidable = problem.Undecidable,
                 RetryAfter = retryAfter,
                 // Neither answer says anything against the node that gives it.
-                IsOfEndpoint = isOfEndpoint && code != "index_not_ready" && !problem.Undecidable,
+                IsOfEndpoint = isOfEndpoint && code != IndexNotReady && !problem.Undecidable,
             };
         }
 

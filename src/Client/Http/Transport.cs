@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using GrainDb.Shared;
+using GrainDb.Shared.Admission;
 
 namespace GrainDb.Client.Http;
 
@@ -22,6 +23,7 @@ internal sealed class Transport : IDisposable
     private readonly Leaders? _leaders;
     private readonly TimeProvider _time;
     private readonly DatabaseClock _clock;
+    private readonly CallQueues _queues;
 
     /// <summary>Never disposed, because calls still look at its token afterwards. It has no timer.</summary>
     private readonly CancellationTokenSource _disposed = new();
@@ -40,6 +42,7 @@ internal sealed class Transport : IDisposable
         WaitingBegins = new((handler as SocketsHttpHandler)?.MaxConnectionsPerServer ?? int.MaxValue, time);
         _time = time;
         _clock = new(time);
+        _queues = new(time);
         Timeout = options.Timeout;
     }
 
@@ -93,24 +96,69 @@ internal sealed class Transport : IDisposable
     public void ThrowIfDisposed() =>
         ObjectDisposedException.ThrowIf(_disposed.IsCancellationRequested, typeof(GrainDbClient));
 
-    /// <returns>The answer: a success, or a refusal that repeating the request would not change.</returns>
+    /// <returns>
+    /// The answer: a success, a refusal that repeating the request would not change, or
+    /// <see cref="CallQueues.Refusal"/>. That is not thrown here, because an overloaded program has many of them.
+    /// </returns>
     /// <exception cref="GrainDbException">Every attempt within the time limit failed.</exception>
     public Task<Answer> SendAsync(Call call, CancellationToken cancellationToken) =>
-        ClientInstruments.IsEnabled ? ObserveAsync(call, cancellationToken) : RepeatAsync(call, cancellationToken);
+        ClientInstruments.IsEnabled ? ObserveAsync(call, cancellationToken) : AdmitAsync(call, cancellationToken);
 
     private Task<Answer> ObserveAsync(Call call, CancellationToken cancellationToken) =>
         ClientInstruments.ObserveAsync(
             call.Operation,
             call.Keyspace,
-            () => RepeatAsync(call, cancellationToken),
+            () => AdmitAsync(call, cancellationToken),
             answer => answer.Failure
         );
 
-    private async Task<Answer> RepeatAsync(Call call, CancellationToken cancellationToken)
+    /// <summary>A call keeps its place between its attempts, so a node that refuses gets fewer calls.</summary>
+    private async Task<Answer> AdmitAsync(Call call, CancellationToken cancellationToken)
     {
         var began = _time.GetTimestamp();
-        var isUnknown = call.IsWrite && call.MayArriveAgain;
+        if (_queues.Of(call) is not { } queue)
+            return await RepeatAsync(call, began, Timeout, cancellationToken);
         var left = Timeout;
+        if (queue.TryEnter() is not { } ticket)
+        {
+            if (await WaitAsync(queue, cancellationToken) is not { } admitted)
+                return new(RetryRules.Conclude(CallQueues.Refusal, call, call.IsWrite && call.MayArriveAgain));
+            ticket = admitted;
+            left -= _time.GetElapsedTime(began);
+        }
+
+        Answer? answer = null;
+        try
+        {
+            // A busy thread pool can use up the rest of the time, even after the call was admitted.
+            return answer =
+                left > TimeSpan.Zero
+                    ? await RepeatAsync(call, began, left, cancellationToken)
+                    : new(RetryRules.Conclude(CallQueues.Refusal, call, call.IsWrite && call.MayArriveAgain));
+        }
+        catch (GrainDbException exception)
+        {
+            answer = new(exception.Failure);
+            throw;
+        }
+        finally
+        {
+            CallQueues.Leave(queue, ticket, answer);
+        }
+    }
+
+    /// <returns>Null if the call is refused.</returns>
+    private async ValueTask<Ticket?> WaitAsync(AdmissionQueue queue, CancellationToken cancellationToken)
+    {
+        var ticket = await queue.EnterAsync(CallQueues.LongestWait(Timeout), cancellationToken);
+        if (ticket is null && cancellationToken.IsCancellationRequested)
+            throw new TaskCanceledException(message: null, innerException: null, cancellationToken);
+        return ticket;
+    }
+
+    private async Task<Answer> RepeatAsync(Call call, long began, TimeSpan left, CancellationToken cancellationToken)
+    {
+        var isUnknown = call.IsWrite && call.MayArriveAgain;
         if (_resolver is not null)
             left = await WaitForAddressesAsync(left, cancellationToken);
         var range = call.LeaderOf is { } key ? Leaders?.Find(key, call.IsIncrement, call.KeyRole) : null;

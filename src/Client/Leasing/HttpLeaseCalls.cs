@@ -38,9 +38,10 @@ internal sealed class HttpLeaseCalls(Transport transport) : ILeaseCalls
     public static Call Show(string id) => Call.Harmless(HttpMethod.Get, PathOf(id)).Named("show lease");
 
     public static Call Renew(string id) =>
-        Call.WriteAgain(HttpMethod.Post, $"{PathOf(id)}/renew").Named(RenewOperation);
+        Call.WriteAgain(HttpMethod.Post, $"{PathOf(id)}/renew").Named(RenewOperation).SkippingQueue();
 
-    public static Call End(string id) => Call.WriteAgain(HttpMethod.Delete, PathOf(id)).Named("end lease");
+    public static Call End(string id) =>
+        Call.WriteAgain(HttpMethod.Delete, PathOf(id)).Named("end lease").SkippingQueue();
 
     public async Task<string> GrantAsync(TimeSpan ttl, LockKey? key, CancellationToken cancellationToken)
     {

@@ -71,6 +71,9 @@ internal sealed record QueryResult(ScanResult Page, QueryPosition? Next, string?
 {
     /// <summary>With groups or a sum. A sum without groups has at most one, whose value is null.</summary>
     public IReadOnlyList<QueryGroup> Groups { get; init; } = [];
+
+    /// <summary>For how long the page has waited for an index, or for its turn to scan in place of one.</summary>
+    public TimeSpan IndexWait { get; init; }
 }
 
 /// <summary>The matches of a page that have one value, which is JSON. Equal values have the same text.</summary>

@@ -1,4 +1,5 @@
 using System.Net;
+using GrainDb.Api.Telemetry;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
@@ -38,6 +39,8 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
     /// earlier, their clients would reconnect to this node.
     /// </summary>
     public CancellationToken Closed => _closed.Token;
+
+    internal ConnectionPace Pace { get; } = new(Environment.ProcessorCount, HttpHosting.ConnectionLimit / 2, time);
 
     public void Configure(SocketTransportOptions transport)
     {

@@ -2,6 +2,7 @@ using GrainDb.Api;
 using GrainDb.Api.Access;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Requests;
+using GrainDb.Api.Telemetry;
 using GrainDb.Engine.Wal;
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Configuration;
@@ -32,7 +33,7 @@ public static class HttpHosting
     private static readonly TimeSpan KeepAlive = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan HeaderTimeout = TimeSpan.FromSeconds(15);
 
-    private static int ConnectionLimit =>
+    internal static int ConnectionLimit =>
         Math.Clamp(Descriptors.Limit - OtherDescriptors, LeastConnections, MaxConnections);
 
     /// <summary>Adds the server, which belongs to the process.</summary>
@@ -68,7 +69,7 @@ public static class HttpHosting
                     MaxReadBufferBytes
                 );
             })
-            .ConfigureKestrel(kestrel => Configure(kestrel, options.Http, certificate));
+            .ConfigureKestrel(kestrel => Configure(kestrel, options.Http, certificate, connections.Pace));
         connections.CountIn(builder.Services);
         GrainDbApi.AddLimits(builder.Services, ApiOptionsOf(options, connections, hasRegions: null));
     }
@@ -134,11 +135,17 @@ public static class HttpHosting
             RequiresKeys = options.RequiresKeys,
             HasOpenProbes = options.HasOpenProbes,
             MaxKeyAge = () => options.MaxKeyAge(hasRegions?.Invoke() == true),
+            Connections = connections.Pace,
             Stopping = connections.Closed,
             EffectiveConfiguration = options.Values.Shown().ToDictionary(),
         };
 
-    private static void Configure(KestrelServerOptions kestrel, HttpBinding binding, HttpsCertificate? certificate)
+    private static void Configure(
+        KestrelServerOptions kestrel,
+        HttpBinding binding,
+        HttpsCertificate? certificate,
+        ConnectionPace pace
+    )
     {
         kestrel.Limits.MaxConcurrentConnections = ConnectionLimit;
         kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
@@ -153,6 +160,13 @@ public static class HttpHosting
         void ConfigureEndpoint(ListenOptions listen)
         {
             SocketThreads.Configure(listen);
+            listen.Use(next =>
+                async connection =>
+                {
+                    if (await pace.WaitAsync(connection.ConnectionClosed))
+                        await next(connection);
+                }
+            );
             certificate?.Configure(listen);
             listen.ApplicationServices.GetRequiredService<IdleConnections>().Watch(listen);
         }

@@ -32,6 +32,9 @@ internal sealed class QueryPage(
     /// <summary>How near the last sort came to its limits.</summary>
     public SortLoad Load { get; private set; }
 
+    /// <inheritdoc cref="QueryResult.IndexWait"/>
+    public TimeSpan IndexWait { get; private set; }
+
     /// <returns>Null if an order has passed a limit, and has no index.</returns>
     public async Task<QueryResult?> BeginAsync(KeyspaceMap map)
     {
@@ -47,7 +50,7 @@ internal sealed class QueryPage(
         {
             if (Load == SortLoad.TooManyMatches && Sorts(plan))
                 continue;
-            var progress = await waits.WaitAsync(plan.Index, _request.Consistency, half, cancellationToken);
+            var progress = await WaitForAsync(plan.Index, half);
             if (progress.Failure is { } failure)
                 Refusal ??= failure;
             else if (plan.NeedsWideIndex && !progress.IsWide)
@@ -85,7 +88,7 @@ internal sealed class QueryPage(
         try
         {
             var progress = isInPresent
-                ? (await waits.WaitAsync(plan.Index, _request.Consistency, Share(2), cancellationToken)).OrThrow()
+                ? (await WaitForAsync(plan.Index, Share(2))).OrThrow()
                 : new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt);
             return (await ByIndexAsync(plan, progress, budget, hasOtherWay: false))!;
         }
@@ -93,6 +96,14 @@ internal sealed class QueryPage(
         {
             throw new GrainDbException(QueryStore.IndexGone);
         }
+    }
+
+    private async Task<IndexProgress> WaitForAsync(CatalogIndex index, TimeBudget time)
+    {
+        var since = context.Time.GetTimestamp();
+        var progress = await waits.WaitAsync(index, _request.Consistency, time, cancellationToken);
+        IndexWait += context.Time.GetElapsedTime(since);
+        return progress;
     }
 
     private TimeBudget Share(int parts) => new(context.Time, budget.Left / parts);
@@ -145,7 +156,10 @@ internal sealed class QueryPage(
         // The last quarter of the time is for the scan. A query for replicas alone must not ask the indexer.
         var fallback = waits.FallbackOf(index);
         var needed = _isSecondTry || _request.Consistency.LocalOnly ? default(Timestamp?) : began;
-        switch (await fallback.WaitAsync(needed, new(context.Time, budget.Left * 0.75), cancellationToken))
+        var since = context.Time.GetTimestamp();
+        var turn = await fallback.WaitAsync(needed, new(context.Time, budget.Left * 0.75), cancellationToken);
+        IndexWait += context.Time.GetElapsedTime(since);
+        switch (turn)
         {
             case FallbackTurn.Scan:
                 return await ScanInTurnAsync(fallback);

@@ -1,0 +1,127 @@
+namespace GrainDb.Shared.Admission;
+
+/// <summary>
+/// Decides how many calls of one kind may be under way. Too many share the processors until all of them are late. Too
+/// few waste a long round trip, and let calls that wait for something keep the others out. No fixed number suits both,
+/// so the limit follows the answers, as the window of TCP does (docs/protocols/overload.md). Not thread-safe.
+/// </summary>
+/// <param name="least">So many calls may always be under way.</param>
+internal sealed class ConcurrencyLimit(int least)
+{
+    /// <summary>An answer is late if it takes so much longer than usual.</summary>
+    public static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>An answer is prompt if it takes at most twice as long as usual, and this much more.</summary>
+    public static readonly TimeSpan Jitter = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>How fast the limit grows while answers are neither prompt nor late.</summary>
+    private const int GrowthPerSecond = 32;
+
+    /// <summary>A call that began beside fewer calls than this shows the usual duration.</summary>
+    private const int FewCalls = 16;
+
+    private const int Most = 16_384;
+    private const int LeastStepInStall = 16;
+
+    /// <summary>
+    /// Calls that are late even at the least limit may have got a longer way, as after a failover. But they may also
+    /// queue behind the calls of others, so they raise the usual duration no further than a way between regions would.
+    /// </summary>
+    private static readonly TimeSpan LongestWay = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>A limit that is less than half used is halved after this time, since nothing has tested it.</summary>
+    private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(1);
+
+    private double _limit = least;
+    private TimeSpan _usual;
+    private TimeSpan _usedAt;
+    private int _silentTicks;
+
+    public int Running { get; private set; }
+
+    public bool HasRoom => Running < (int)_limit;
+
+    private bool IsUsed => 2 * Running >= _limit;
+
+    /// <summary>Counts a call until its <see cref="End"/>.</summary>
+    public Ticket Begin(TimeSpan now)
+    {
+        if (IsUsed)
+        {
+            _usedAt = now;
+        }
+        else if (now - _usedAt >= HalfLife)
+        {
+            Set(_limit / Math.Pow(2, (now - _usedAt) / HalfLife));
+            _usedAt = now;
+        }
+
+        return new(now, Running++);
+    }
+
+    /// <param name="ticket">What <see cref="Begin"/> has returned.</param>
+    /// <param name="now">The present.</param>
+    /// <param name="ending">What the answer says about the load.</param>
+    /// <param name="waited">For how long the call has waited on purpose.</param>
+    public void End(Ticket ticket, TimeSpan now, Ending ending, TimeSpan waited)
+    {
+        var took = now - ticket.Began - waited;
+        if (ending == Ending.Succeeded)
+            LearnUsual(took, ticket.Others);
+        if (ending != Ending.Inconclusive)
+        {
+            _silentTicks = 0;
+            if (ending == Ending.Overloaded || took > _usual + Tolerance)
+                Set(_limit - 0.5);
+            else if (IsUsed)
+                Set(_limit + (took <= (2 * _usual) + Jitter ? 1 : GrowthPerSecond * took.TotalSeconds / _limit));
+        }
+
+        Running--;
+    }
+
+    /// <summary>
+    /// Call this regularly while calls find no room. Overloaded nodes still answer all the time. So calls that get no
+    /// answers at all wait for something else, such as an election, and must make room for others.
+    /// </summary>
+    /// <remarks>It counts ticks instead of time, so that a pause of this process is no stall of the calls.</remarks>
+    /// <returns>Whether the calls are stalled.</returns>
+    public bool Tick()
+    {
+        if (++_silentTicks <= 2)
+            return false;
+        if (!HasRoom)
+            Set(Running + Math.Max(LeastStepInStall, Running / 4));
+        return true;
+    }
+
+    private void LearnUsual(TimeSpan took, int others)
+    {
+        if (others < FewCalls || took < _usual / 2)
+            _usual += (took - _usual) / 8;
+        else if (_limit <= least && took > _usual + Tolerance && _usual < LongestWay)
+            _usual += ((took < LongestWay ? took : LongestWay) - _usual) / (4 * least);
+    }
+
+    private void Set(double limit) => _limit = Math.Clamp(limit, least, Most);
+}
+
+/// <summary>A call that is under way.</summary>
+/// <param name="Began">When it was admitted.</param>
+/// <param name="Others">How many others were under way then.</param>
+internal readonly record struct Ticket(TimeSpan Began, int Others);
+
+/// <summary>What the end of a call says about the load.</summary>
+internal enum Ending
+{
+    /// <summary>Nothing: it was cancelled, or has waited in vain for an index.</summary>
+    Inconclusive,
+
+    Succeeded,
+
+    /// <summary>Its duration counts, but is not the usual one, because a refusal can skip most of the way.</summary>
+    Failed,
+
+    /// <summary>It was refused for overload, so it counts as late however soon that came.</summary>
+    Overloaded,
+}

@@ -1,0 +1,149 @@
+using GrainDb.Shared.Admission;
+
+namespace GrainDb.Api.Tests.Telemetry;
+
+/// <summary>The decisions of <c>ConcurrencyLimit</c> and <c>OverloadDetector</c>.</summary>
+public sealed class OverloadRulesTests
+{
+    [Theory]
+    [InlineData(600, 2)]
+    [InlineData(600, 4)]
+    [InlineData(13_600, 2)]
+    [InlineData(13_600, 4)]
+    public void Under_overload_the_capacity_succeeds_in_time_and_the_refusals_end_with_it(int capacity, int times)
+    {
+        var model = new LoadModel(capacity);
+
+        model.Offer(times * capacity, seconds: 20);
+
+        Assert.InRange(model.InTime, 18 * capacity, 20 * capacity);
+        Assert.NotEqual(0, model.Refused);
+        model.Offer(capacity / 2, seconds: 1);
+        model.Begin(1000);
+        model.Offer(capacity / 2, seconds: 5);
+        Assert.Equal((0, 0), (model.Refused, model.Waiting));
+    }
+
+    [Fact]
+    public void A_slight_overload_is_noticed_too()
+    {
+        var model = new LoadModel(capacity: 1000);
+        model.Offer(1100, seconds: 20);
+
+        model.Offer(1100, seconds: 10);
+
+        Assert.InRange(model.InTime, 9900, 10_100);
+    }
+
+    [Theory]
+    [InlineData(80)]
+    [InlineData(400)]
+    public void A_thousand_callers_who_are_far_away_all_have_their_calls_under_way(int way)
+    {
+        var model = new LoadModel(capacity: 20_000) { Way = way };
+        model.Repeat(1000, seconds: 3);
+
+        model.Repeat(1000, seconds: 2);
+
+        Assert.InRange(model.InTime, 0.95 * 2000 * 1000 / way, double.MaxValue);
+    }
+
+    [Fact]
+    public void The_limit_recovers_when_the_way_gets_longer_under_load()
+    {
+        var model = new LoadModel(capacity: 20_000);
+        model.Repeat(500, seconds: 2);
+
+        model.Way = 250;
+        model.Repeat(500, seconds: 20);
+
+        Assert.Equal(0, model.Waiting);
+    }
+
+    [Fact]
+    public void A_thousand_callers_are_never_refused_however_slow_the_cluster_is()
+    {
+        var model = new LoadModel(capacity: 200);
+
+        model.Repeat(1000, seconds: 30);
+
+        Assert.Equal(0, model.Refused);
+        Assert.InRange(model.Running, LoadModel.Least, 2 * LoadModel.Least);
+    }
+
+    [Fact]
+    public void A_burst_is_not_refused()
+    {
+        var model = new LoadModel(capacity: 600);
+        model.Begin(4000);
+
+        model.Offer(100, seconds: 10);
+
+        Assert.Equal((0, 0), (model.Refused, model.Waiting));
+    }
+
+    [Theory]
+    [InlineData(100)]
+    [InlineData(2000)]
+    public void A_stall_and_its_backlog_are_no_overload(int milliseconds)
+    {
+        var model = new LoadModel(capacity: 2000);
+        model.Offer(1500, seconds: 2);
+
+        model.Stall(milliseconds);
+        model.Offer(1500, seconds: 15);
+
+        Assert.Equal((0, 0), (model.Refused, model.Waiting));
+    }
+
+    [Fact]
+    public void Calls_that_get_no_answer_make_room_for_others()
+    {
+        var model = new LoadModel(capacity: 2000);
+        model.Stall(60_000);
+        model.Begin(1000);
+
+        model.Offer(0, seconds: 1);
+
+        Assert.Equal(0, model.Waiting);
+    }
+
+    [Fact]
+    public void Queries_that_wait_for_their_index_are_no_overload()
+    {
+        var model = new LoadModel(capacity: 2000);
+        model.Offer(1000, seconds: 2);
+
+        model.IndexWait = 2000;
+        model.Offer(1000, seconds: 20);
+
+        Assert.Equal((0, 0), (model.Refused, model.Waiting));
+    }
+
+    [Fact]
+    public void The_room_that_a_stall_has_made_is_gone_before_a_later_overload()
+    {
+        var model = new LoadModel(capacity: 600) { IndexWait = 2000 };
+        model.Offer(500, seconds: 5);
+        model.IndexWait = 0;
+        model.Offer(10, seconds: 10);
+
+        model.Begin(1000);
+        model.Offer(0, seconds: 1);
+
+        Assert.InRange(model.Running, LoadModel.Least, 2 * LoadModel.Least);
+    }
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(400, true)]
+    public void Connections_that_pile_up_show_an_overload_before_any_call_has_waited_long(int step, bool isOverloaded)
+    {
+        var detector = new OverloadDetector();
+
+        for (var tick = 1; tick <= 6; tick++)
+            detector.Tick(calls: 400 * tick, connections: step * tick, longestWait: TimeSpan.Zero, isStalled: false);
+
+        Assert.Equal(isOverloaded, detector.IsOverloaded);
+    }
+}

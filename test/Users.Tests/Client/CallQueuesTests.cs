@@ -1,0 +1,178 @@
+using System.Net;
+using System.Text;
+using System.Threading.Channels;
+using GrainDb.Client.Http;
+using GrainDb.Client.Leasing;
+using Microsoft.Extensions.Time.Testing;
+
+namespace GrainDb.Client.Tests;
+
+/// <summary>Which calls wait in the client, with a server that answers when the test says so.</summary>
+public sealed class CallQueuesTests : IDisposable
+{
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(50);
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly HeldServer _server = new();
+    private readonly Transport _transport;
+
+    public CallQueuesTests() =>
+        _transport = new(
+            new GrainDbClientOptions { Endpoints = ["http://one"], PreferNearest = false },
+            _server,
+            _time
+        );
+
+    private static CancellationToken Ending => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _transport.Dispose();
+
+    [Fact]
+    public async Task A_call_waits_for_room_and_is_sent_with_the_rest_of_its_time()
+    {
+        var running = await FillAsync();
+        var waiting = _transport.SendAsync(Write("/waiting"), Ending);
+        Assert.Equal(0, _server.Unread);
+
+        _time.Advance(TimeSpan.FromMilliseconds(30));
+        running.Dequeue().Answer();
+
+        var sent = await _server.NextAsync();
+        Assert.Equal(("/waiting", "9970ms"), (sent.Path, sent.Timeout));
+        sent.Answer();
+        Assert.Null((await waiting).Failure);
+    }
+
+    [Fact]
+    public async Task A_call_that_was_never_sent_is_overloaded_and_not_applied()
+    {
+        await FillAsync();
+        var waiting = _transport.Within(TimeSpan.FromMilliseconds(40)).SendAsync(Write("/waiting"), Ending);
+
+        _time.Advance(TimeSpan.FromMilliseconds(30));
+
+        var failure = (await waiting).Failure!;
+        Assert.Equal(("overloaded", Outcome.NotApplied, 0), (failure.Code, failure.Outcome, _server.Unread));
+    }
+
+    [Fact]
+    public async Task A_waiting_call_ends_when_it_is_cancelled_or_its_client_is_disposed()
+    {
+        await FillAsync();
+        using var cancellation = new CancellationTokenSource();
+        var cancelled = _transport.SendAsync(Write("/cancelled"), cancellation.Token);
+        var left = _transport.SendAsync(Write("/left"), Ending);
+
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
+        _transport.Dispose();
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => left);
+    }
+
+    [Fact]
+    public async Task Other_operations_and_calls_for_which_others_wait_are_sent_at_once()
+    {
+        await FillAsync();
+        Func<Call>[] calls =
+        [
+            () => Call.Write(HttpMethod.Post, "/v1/txn/a/commit", isInTransaction: true),
+            () => HttpLeaseCalls.Renew("a"),
+            () => HttpLeaseCalls.End("a"),
+            () => SagaCalls.Wait("a", TimeSpan.FromSeconds(10)),
+        ];
+
+        _ = _transport.SendAsync(Call.Harmless(HttpMethod.Get, "/other"), Ending);
+        foreach (var call in calls.SelectMany(call => Enumerable.Repeat(call, 100)))
+            _ = _transport.SendAsync(call(), Ending);
+
+        Assert.Equal(401, _server.Unread);
+    }
+
+    [Fact]
+    public async Task Under_overload_the_newest_call_goes_first()
+    {
+        var running = await FillAsync();
+        var begun = 0;
+
+        // Each tick, one call fails late, which makes room for one more, and a hundred begin.
+        _time.Advance(TimeSpan.FromSeconds(1));
+        var sent = "";
+        for (var tick = 0; tick < 20; tick++)
+        {
+            for (var call = 0; call < 100; call++)
+                _ = _transport.SendAsync(Write($"/{++begun}"), Ending);
+            running.Dequeue().Answer(HttpStatusCode.BadRequest);
+            sent = (await _server.NextAsync()).Path;
+            if (tick < 10)
+                Assert.Equal($"/{tick + 1}", sent);
+            _time.Advance(Tick);
+        }
+
+        Assert.Equal($"/{begun}", sent);
+    }
+
+    [Theory]
+    [InlineData(null, 1)]
+    [InlineData("1000", 2)]
+    public async Task An_answer_that_has_waited_for_its_index_is_not_late(string? waited, int admitted)
+    {
+        var running = await FillAsync();
+        _time.Advance(TimeSpan.FromSeconds(1));
+        _ = _transport.SendAsync(Write("/1"), Ending);
+
+        running.Last().Answer(indexWait: waited);
+        await _server.NextAsync();
+        _ = _transport.SendAsync(Write("/2"), Ending);
+
+        Assert.Equal(admitted, 1 + _server.Unread);
+    }
+
+    private static Call Write(string path) => Call.Write(HttpMethod.Put, path);
+
+    private async Task<Queue<HeldRequest>> FillAsync()
+    {
+        var running = new Queue<HeldRequest>();
+        for (var call = 0; call < CallQueues.LeastAlone; call++)
+        {
+            _ = _transport.SendAsync(Write("/running"), Ending);
+            running.Enqueue(await _server.NextAsync());
+        }
+
+        return running;
+    }
+
+    private sealed record HeldRequest(string Path, string Timeout)
+    {
+        public TaskCompletionSource<HttpResponseMessage> Response { get; } = new();
+
+        public void Answer(HttpStatusCode status = HttpStatusCode.OK, string? indexWait = null)
+        {
+            var response = new HttpResponseMessage(status) { Content = new StringContent("", Encoding.UTF8) };
+            if (indexWait is not null)
+                response.Headers.Add("GrainDb-Index-Wait-Ms", indexWait);
+            Response.SetResult(response);
+        }
+    }
+
+    private sealed class HeldServer : HttpMessageHandler
+    {
+        private readonly Channel<HeldRequest> _requests = Channel.CreateUnbounded<HeldRequest>();
+
+        public int Unread => _requests.Reader.Count;
+
+        public ValueTask<HeldRequest> NextAsync() => _requests.Reader.ReadAsync(Ending);
+
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
+        {
+            var held = new HeldRequest(
+                request.RequestUri!.AbsolutePath,
+                request.Headers.GetValues("GrainDb-Timeout").Single()
+            );
+            _requests.Writer.TryWrite(held);
+            return held.Response.Task.WaitAsync(cancellationToken);
+        }
+    }
+}
