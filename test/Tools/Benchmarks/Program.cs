@@ -4,7 +4,13 @@ using GrainDb.Benchmarks.Claims;
 using GrainDb.Benchmarks.Client;
 using GrainDb.Benchmarks.Grown;
 using GrainDb.Benchmarks.Mvcc;
+using GrainDb.Benchmarks.Overload;
 using GrainDb.Benchmarks.Server;
+
+// The client of an earlier release has a lower version, which only this event may load.
+if (Environment.GetEnvironmentVariable("GRAINDB_CLIENT") is { } client)
+    AssemblyLoadContext.Default.Resolving += (_, name) =>
+        name.Name == "GrainDb.Client" ? new AssemblyLoadContext("released").LoadFromAssemblyPath(client) : null;
 
 // dotnet run -c Release --project test/Tools/Benchmarks -- mvcc-figures
 if (args is ["mvcc-figures"])
@@ -37,10 +43,6 @@ if (args is ["peer-loads", var keys])
 // test/Measure/compare-transactions.sh runs this.
 if (args is ["transaction-loads"])
 {
-    // The client of an earlier release has a lower version, which only this event may load.
-    if (Environment.GetEnvironmentVariable("GRAINDB_CLIENT") is { } client)
-        AssemblyLoadContext.Default.Resolving += (_, name) =>
-            name.Name == "GrainDb.Client" ? new AssemblyLoadContext("released").LoadFromAssemblyPath(client) : null;
     await TransactionLoads.RunAsync(Console.In, Console.Out);
     return 0;
 }
@@ -61,6 +63,26 @@ if (args is ["claim-mixes", var target, var rounds, var seconds, .. var names])
 {
     var mixes = new ClaimMixes(names, int.Parse(rounds), TimeSpan.FromSeconds(int.Parse(seconds)), Console.Out);
     return await (target == "silo" ? mixes.RunInSiloAsync() : mixes.RunOnClientAsync(target)) ? 0 : 3;
+}
+
+// test/Measure/measure-overload.sh runs these two.
+if (args is ["overload", var nodes, var directory])
+{
+    await OverloadRounds.RunAsync(nodes, directory, Console.In, Console.Out);
+    return 0;
+}
+
+if (args is ["relay", var firstPort, var firstTarget, var milliseconds])
+{
+    var roundTrip = TimeSpan.FromMilliseconds(int.Parse(milliseconds));
+    await Task.WhenAll(
+        Enumerable
+            .Range(0, 3)
+            .Select(node =>
+                DelayingRelay.RunAsync(int.Parse(firstPort) + node, int.Parse(firstTarget) + node, roundTrip)
+            )
+    );
+    return 0;
 }
 
 // dotnet run -c Release --project test/Tools/Benchmarks -- grain-figures
