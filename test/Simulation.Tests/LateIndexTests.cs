@@ -81,6 +81,20 @@ public sealed class LateIndexTests : IDisposable
     }
 
     [Fact]
+    public void A_scan_that_lacks_the_time_names_the_index_as_the_cause()
+    {
+        BeginBuild();
+        var range = Cluster.Catalog.FindActive(QueriedKeys.Keyspace)!.Ranges[0].Id;
+        var asking = Cluster.Running.First(node => node.Name != Cluster.Leading(range));
+        Cluster.Network.HoldsUp = message => message.From == asking.Name ? Timeout : TimeSpan.Zero;
+        Task<QueryResult>? answer = null;
+
+        asking.Process.Run(() => answer = asking.Node.Queries.Store.QueryAsync(Rare, Timeout / 10, default));
+
+        Assert.Equal(ErrorCode.IndexNotReady, Assert.Throws<GrainDbException>(() => Await(answer!)).Failure.Code);
+    }
+
+    [Fact]
     public void A_page_that_has_reached_its_limit_frees_the_place()
     {
         BeginBuild();

@@ -484,7 +484,7 @@ internal static class ErrorTable
             "index_not_ready",
             503,
             "The index is not ready",
-            "It is being built, or has not caught up in time. Retry later, or leave out orderBy."
+            "It is being built, or has not caught up in time, and the query could not scan in its place. Retry later."
         ),
     ];
 

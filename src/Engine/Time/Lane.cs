@@ -18,8 +18,8 @@ internal sealed class Lane(Action<Action> inTurn, Action<Action> outside)
     public int Waiting => Volatile.Read(ref _waiting);
 
     /// <summary>
-    /// The awaiting method goes on in the lane, when its turn has come. It must await <see cref="LeaveAsync"/> before it
-    /// returns, because its callers would otherwise go on in the lane too.
+    /// The awaiting method goes on in the lane, when its turn has come. It must await <see cref="LeaveAsync"/> before
+    /// it returns, because its callers would otherwise go on in the lane too.
     /// </summary>
     public Switch NextTurnAsync() => new(Enqueue);
 

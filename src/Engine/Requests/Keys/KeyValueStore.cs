@@ -252,7 +252,9 @@ internal sealed class KeyValueStore(
         CancellationToken cancellationToken
     ) => ScanAsync(keyspace, query, values: null, consistency, timeout, cancellationToken);
 
-    /// <summary>The page also ends after half of the time. See <see cref="ScanPlan.IsBrief"/> for a brief one.</summary>
+    /// <summary>
+    /// The page also ends after half of the time. <see cref="ScanPlan.IsBrief"/> tells where a brief one ends.
+    /// </summary>
     public ValueTask<ScanResult> ScanAsync(
         string keyspace,
         ScanQuery query,

@@ -70,7 +70,17 @@ internal sealed class QueryPage(
             return late;
         if (Load == SortLoad.TooManyMatches)
             return null;
-        return Refusal is null ? await ByScanAsync() : await FallBackAsync(map, fitting[0].Index, began);
+        if (Refusal is not { } refusal)
+            return await ByScanAsync();
+        try
+        {
+            return await FallBackAsync(map, fitting[0].Index, began);
+        }
+        catch (GrainDbException late) when (late.Failure.Code == ErrorCode.Unavailable && budget.IsOver)
+        {
+            // The index has taken the time that the scan lacked. A client would take "unavailable" for a bad node.
+            throw new GrainDbException(refusal with { Detail = $"{refusal.Detail}; in its place, {late.Detail}" });
+        }
     }
 
     public async Task<QueryResult> ContinueAsync(KeyspaceMap map, QueryPosition from)

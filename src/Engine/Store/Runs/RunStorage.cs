@@ -37,7 +37,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
     /// <summary>For the reads of requests.</summary>
     public FetchQueue Fetches { get; } = new(schedule, maxRunning: 16);
 
-    /// <summary>For work that reads much, and must not delay requests. Without one, such work runs as they do.</summary>
+    /// <summary>For work that reads much, and must not delay requests; null to run it as they run.</summary>
     public Lane? Lane { get; init; }
 
     public bool HasLastFlushSucceeded { get; private set; } = true;
