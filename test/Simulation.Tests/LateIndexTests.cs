@@ -30,9 +30,11 @@ public sealed class LateIndexTests : IDisposable
         }
     );
 
+    private string? _asked;
+
     private SimulatedCluster Cluster => _calm.Cluster;
 
-    private NodeProcess Node => Cluster[Cluster.Names[0]];
+    private NodeProcess Node => Cluster[_asked ?? Cluster.Names[0]];
 
     private CatalogIndex Index => Cluster.Catalog.Indexes.Values.Single();
 
@@ -66,6 +68,8 @@ public sealed class LateIndexTests : IDisposable
         var first = Await(Begin(Rare, TimeSpan.FromMilliseconds(40)));
         Assert.NotNull(first.Next);
 
+        // The last page of another scan does not free the place.
+        Await(Begin(Rare with { From = first.Next with { ResumeKey = QueriedKeys.Bytes("k1490") } }));
         var refusal = Assert.Throws<GrainDbException>(() => Await(Begin(Rare, TimeSpan.FromSeconds(1)))).Failure;
         Assert.Equal((ErrorCode.IndexNotReady, Outcome.NotApplied), (refusal.Code, refusal.Outcome));
         Assert.Equal(["k0010"], KeysOf(Await(Begin(Few("k001"), TimeSpan.FromMilliseconds(200)))));
@@ -148,6 +152,23 @@ public sealed class LateIndexTests : IDisposable
 
         Assert.InRange((Cluster.World.Elapsed - began).TotalSeconds, 0.8, 1.2);
         Assert.True(Progress().Done < earlier);
+    }
+
+    [Fact]
+    public void An_indexer_that_is_out_of_reach_delays_only_one_bulk_write()
+    {
+        _calm.CreateIndex("{'path':'$.n'}");
+        var keys = Cluster.Leading(Cluster.Catalog.FindActive(QueriedKeys.Keyspace)!.Ranges[0].Id)!;
+        var indexer = Cluster.Leading(Index.FindEntries(Cluster.Catalog)!.Ranges[0].Id)!;
+        Assert.NotEqual(keys, indexer);
+        _asked = keys;
+        Cluster.Cut(indexer);
+        var began = Cluster.World.Elapsed;
+
+        for (var batch = 0; batch < 5; batch++)
+            Assert.True(Await(Write($"b{batch}", 100)).Committed);
+
+        Assert.InRange((Cluster.World.Elapsed - began).TotalSeconds, 0.5, 1.5);
     }
 
     [Fact]

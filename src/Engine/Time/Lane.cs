@@ -8,20 +8,30 @@ namespace GrainDb.Engine.Time;
 /// may wait for the disk, but never for a transaction, a quorum or the network. Thread-safe. See
 /// docs/protocols/long-work.md.
 /// </summary>
-/// <param name="inTurn">Runs a slice on a thread of the lane, after those that came before it.</param>
+/// <param name="inTurn">Runs work on a thread of the lane, when one is free.</param>
 /// <param name="outside">Runs work on a thread of the requests.</param>
 internal sealed class Lane(Action<Action> inTurn, Action<Action> outside)
 {
-    private int _waiting;
+    private readonly Lock _gate = new();
+    private readonly Queue<Action> _urgent = new(),
+        _others = new();
 
     /// <summary>The slices that wait for their turn.</summary>
-    public int Waiting => Volatile.Read(ref _waiting);
+    public int Waiting
+    {
+        get
+        {
+            lock (_gate)
+                return _urgent.Count + _others.Count;
+        }
+    }
 
     /// <summary>
     /// The awaiting method goes on in the lane, when its turn has come. It must await <see cref="LeaveAsync"/> before
     /// it returns, because its callers would otherwise go on in the lane too.
     /// </summary>
-    public Switch NextTurnAsync() => new(Enqueue);
+    /// <param name="isUrgent">Whether requests wait for this work, so that it passes all other slices.</param>
+    public Switch NextTurnAsync(bool isUrgent = false) => new(slice => Enqueue(isUrgent ? _urgent : _others, slice));
 
     /// <summary>The awaiting method goes on outside the lane.</summary>
     public Switch LeaveAsync() => new(outside);
@@ -40,14 +50,19 @@ internal sealed class Lane(Action<Action> inTurn, Action<Action> outside)
         }
     }
 
-    private void Enqueue(Action slice)
+    private void Enqueue(Queue<Action> queue, Action slice)
     {
-        Interlocked.Increment(ref _waiting);
-        inTurn(() =>
-        {
-            Interlocked.Decrement(ref _waiting);
-            slice();
-        });
+        lock (_gate)
+            queue.Enqueue(slice);
+        inTurn(RunNext);
+    }
+
+    private void RunNext()
+    {
+        Action slice;
+        lock (_gate)
+            slice = (_urgent.Count > 0 ? _urgent : _others).Dequeue();
+        slice();
     }
 
     /// <summary>

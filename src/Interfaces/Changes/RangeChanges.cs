@@ -75,6 +75,12 @@ public sealed record RangeChanges
     /// </summary>
     [Id(12)]
     public ReadOnlyMemory<byte> ExpiredKey { get; init; }
+
+    /// <summary>
+    /// Whether an indexer asks. Queries wait for it, so it passes other long work. Nodes before 0.7.0 ignore it.
+    /// </summary>
+    [Id(13)]
+    public bool IsOfIndexer { get; init; }
 }
 
 /// <summary>One committed version, or the expiry of one.</summary>

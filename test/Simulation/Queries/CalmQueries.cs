@@ -23,7 +23,7 @@ internal sealed class CalmQueries : IDisposable
 
     /// <param name="seed">Of the cluster.</param>
     /// <param name="maxSortedMatches">The limit of an order without an index.</param>
-    /// <param name="partitions">The keys have one replica in each of so many ranges; with zero in one sorted range.</param>
+    /// <param name="partitions">The keys have one replica in each of so many ranges; zero sorts them in one.</param>
     /// <param name="change">Changes the cluster's profile.</param>
     public CalmQueries(
         int seed,

@@ -28,6 +28,8 @@ internal sealed class ChangeInterval
     /// <summary>The exclusive end; null for none.</summary>
     public byte[]? End { get; }
 
+    public bool IsOfIndexer => _request.IsOfIndexer;
+
     public bool IsFiltered => _filter is not null;
 
     /// <summary>Whether both certainly select the same.</summary>

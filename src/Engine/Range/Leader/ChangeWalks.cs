@@ -99,7 +99,7 @@ internal sealed class ChangeWalks(Leadership leadership)
         if (selection.After >= selection.UpTo)
             return null;
         ChangeCursor? cursor = ChangeCursor.AtStart(interval.Start);
-        await using var walk = new SlicedWalk(_replica);
+        await using var walk = new SlicedWalk(_replica) { IsUrgent = interval.IsOfIndexer };
         while (cursor is { } at)
         {
             await walk.NextTurnAsync();

@@ -114,7 +114,7 @@ public sealed class RangeChangeFeed
             hasFilled = fills;
             if (fills)
             {
-                await FillExpiriesAsync();
+                await FillExpiriesAsync(isUrgent: request.IsOfIndexer);
                 continue;
             }
 
@@ -260,9 +260,9 @@ public sealed class RangeChangeFeed
     }
 
     /// <summary>All requests that need the next expiries share this walk, so none depends on another.</summary>
-    private async ValueTask FillExpiriesAsync()
+    private async ValueTask FillExpiriesAsync(bool isUrgent)
     {
-        await using var walk = new SlicedWalk(_replica);
+        await using var walk = new SlicedWalk(_replica) { IsUrgent = isUrgent };
         for (var isMore = true; isMore; )
         {
             await walk.NextTurnAsync();

@@ -121,7 +121,7 @@ internal sealed class ScanPage
                 Take(new(keys[_lookedUp], version));
         }
 
-        return _lookedUp < keys.Length && !IsFull;
+        return _lookedUp < keys.Length && !IsFull && !IsLate;
     }
 
     private bool AddSlice(MvccScanResult slice)

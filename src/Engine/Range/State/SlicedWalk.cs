@@ -14,7 +14,6 @@ namespace GrainDb.Engine.State;
 /// <param name="replica">The replica. The catalog has no lane, because every request may be waiting for it.</param>
 /// <param name="slicesAtOnce">How many slices it does outside the lane.</param>
 internal sealed class SlicedWalk(RangeReplica replica, int slicesAtOnce = SlicedWalk.UsualSlicesAtOnce)
-    : IAsyncDisposable
 {
     /// <summary>Enough for a page of 1 000 rows.</summary>
     public const int UsualSlicesAtOnce = 2;
@@ -23,13 +22,13 @@ internal sealed class SlicedWalk(RangeReplica replica, int slicesAtOnce = Sliced
     private Lane? _entered;
     private (StoreView View, Action<IVersionWalks> Slice)? _unread;
 
-    /// <summary>Whether its next slice belongs into the lane.</summary>
-    public bool IsLong => _slices >= slicesAtOnce;
+    /// <summary>Whether requests wait for it, so that it goes first in the lane.</summary>
+    public bool IsUrgent { get; init; }
 
     public Lane.Switch NextTurnAsync()
     {
-        _entered = IsLong ? replica.Options.Runs?.Lane : null;
-        return _entered?.NextTurnAsync() ?? default;
+        _entered = _slices >= slicesAtOnce ? replica.Options.Runs?.Lane : null;
+        return _entered?.NextTurnAsync(IsUrgent) ?? default;
     }
 
     /// <summary>Takes the versions as they are now. If all are in memory, the slice runs at once.</summary>
@@ -54,5 +53,8 @@ internal sealed class SlicedWalk(RangeReplica replica, int slicesAtOnce = Sliced
         return _entered is null ? new(replica.ReadAsync(view, slice)) : new(replica.TryRead(view, slice));
     }
 
-    public async ValueTask DisposeAsync() => await (_entered?.LeaveAsync() ?? default);
+    /// <summary>
+    /// For <c>await using</c>. A task could end before the owner awaits it, and the owner would then stay in the lane.
+    /// </summary>
+    public Lane.Switch DisposeAsync() => _entered?.LeaveAsync() ?? default;
 }

@@ -31,7 +31,7 @@ internal sealed class KeyLookups(RangeRouter router, IRangeScans ranges)
             consistency.LocalOnly ? RequestKind.ReplicaRead : RequestKind.Read,
             view =>
                 view.FindActive(keyspace) is { } map
-                    ? ReadAsync(map, first, at, consistency)
+                    ? ReadAsync(map, first, at, consistency, patience: timeout / 2)
                     : new(Found.Failed(KeyRoute.NoKeyspace(keyspace))),
             timeout,
             cancellationToken
@@ -43,7 +43,8 @@ internal sealed class KeyLookups(RangeRouter router, IRangeScans ranges)
         KeyspaceMap map,
         ReadOnlyMemory<byte>[] keys,
         Timestamp at,
-        ReadConsistency consistency
+        ReadConsistency consistency,
+        TimeSpan patience
     )
     {
         var routed = Array.ConvertAll(keys, map.RoutingKeyOf);
@@ -86,7 +87,16 @@ internal sealed class KeyLookups(RangeRouter router, IRangeScans ranges)
                 Filter: null,
                 range.Generation
             );
-            return await ranges.ScanAsync(range, scan with { Keys = wanted, Consistency = consistency }, at);
+            return await ranges.ScanAsync(
+                range,
+                scan with
+                {
+                    Keys = wanted,
+                    Consistency = consistency,
+                    Patience = patience,
+                },
+                at
+            );
         }
     }
 

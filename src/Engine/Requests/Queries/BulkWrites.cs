@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Transactions;
@@ -19,6 +20,11 @@ internal sealed class BulkWrites(IndexContext context, int leastWrites)
     /// <summary>An index that is far behind slows a writer down, but does not stop it.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
 
+    /// <summary>Waiting for an indexer that is out of reach helps no query, so it is not asked for this time.</summary>
+    private static readonly TimeSpan RestAfterFailure = TimeSpan.FromSeconds(5);
+
+    private readonly ConditionalWeakTable<CatalogIndex, StrongBox<TimeBudget>> _resting = [];
+
     /// <summary>
     /// Call it before the request has prepared anything. An index that is being built or has stalled answers at once.
     /// </summary>
@@ -34,10 +40,16 @@ internal sealed class BulkWrites(IndexContext context, int leastWrites)
         var budget = new TimeBudget(context.Time, timeout);
         var wait = timeout / 4 < LongestWait ? timeout / 4 : LongestWait;
         var fresh = context.Clock.Now().Add(-FreshLag);
-        await Task.WhenAll(
-            IndexesOf(writes, view).Select(index => context.AskAsync(index, fresh, wait, cancellationToken).AsTask())
-        );
+        await Task.WhenAll(IndexesOf(writes, view).Select(WaitAsync));
         return budget.Left;
+
+        async Task WaitAsync(CatalogIndex index)
+        {
+            if (_resting.TryGetValue(index, out var rest) && !rest.Value.IsOver)
+                return;
+            if (await context.AskAsync(index, fresh, wait, cancellationToken) is { Failure: not null })
+                _resting.AddOrUpdate(index, new(new(context.Time, RestAfterFailure)));
+        }
     }
 
     private static IEnumerable<CatalogIndex> IndexesOf(IReadOnlyList<TransactWrite> writes, CatalogSnapshot view) =>

@@ -23,7 +23,9 @@ internal sealed class FallbackScans(CatalogIndex index, IndexContext context)
     private readonly AsyncSlots _firstInLine = new(1, context.Time);
     private readonly Signal _pageEnded = new();
     private int _runningPages;
-    private TimeBudget? _kept;
+
+    /// <summary>The resume key of the scan that keeps the place between two pages, and for how long.</summary>
+    private (byte[] ResumeKey, TimeBudget Time)? _kept;
 
     // Only the first in line begins a question, and only one is under way.
     private Task _asking = Task.CompletedTask;
@@ -66,20 +68,25 @@ internal sealed class FallbackScans(CatalogIndex index, IndexContext context)
     /// <summary>
     /// A later page never waits, because its cursor is of no use to the index. It only keeps new scans from beginning.
     /// </summary>
-    public void BeginLaterPage()
+    public void BeginLaterPage(byte[] resumeKey)
     {
         lock (_gate)
+        {
             _runningPages++;
+            if (_kept is var (awaited, _) && awaited.SequenceEqual(resumeKey))
+                _kept = null;
+        }
     }
 
     /// <summary>Call it after <see cref="FallbackTurn.Scan"/>, and after <see cref="BeginLaterPage"/>.</summary>
-    /// <param name="expectsNextPage">Whether the caller is about to ask for the next page.</param>
-    public void EndPage(bool expectsNextPage)
+    /// <param name="next">The resume key, if the caller is about to ask for the next page.</param>
+    public void EndPage(byte[]? next)
     {
         lock (_gate)
         {
             _runningPages--;
-            _kept = expectsNextPage ? new(context.Time, KeptFor) : null;
+            if (next is not null)
+                _kept = (next, new(context.Time, KeptFor));
         }
 
         _pageEnded.Raise();
@@ -89,7 +96,7 @@ internal sealed class FallbackScans(CatalogIndex index, IndexContext context)
     {
         lock (_gate)
         {
-            if (_runningPages > 0 || _kept is { IsOver: false })
+            if (_runningPages > 0 || _kept is { Time.IsOver: false })
                 return false;
             _runningPages++;
             return true;

@@ -50,6 +50,7 @@ internal sealed class IndexFeed
             Feed = index.Id,
             Hold = hold,
             WithExpiries = true,
+            IsOfIndexer = true,
         };
     }
 

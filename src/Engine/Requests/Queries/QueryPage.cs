@@ -26,8 +26,10 @@ internal sealed class QueryPage(
     /// <summary>Whether it has tried the indexes again, after one had caught up.</summary>
     private bool _isSecondTry;
 
+    private (CatalogIndex Index, Failure Why)? _refused;
+
     /// <summary>Why the best index could not serve; null if none has failed.</summary>
-    public Failure? Refusal { get; private set; }
+    public Failure? Refusal => _refused?.Why;
 
     /// <summary>How near the last sort came to its limits.</summary>
     public SortLoad Load { get; private set; }
@@ -39,10 +41,9 @@ internal sealed class QueryPage(
     public async Task<QueryResult?> BeginAsync(KeyspaceMap map)
     {
         var began = context.Clock.Now();
-        var fitting = IndexPlan.AllFor(query, map.Indexes);
         var half = Share(2);
         var plans = await new PlanChoice(_request, context, Share(8), cancellationToken).RankAsync(
-            fitting,
+            IndexPlan.AllFor(query, map.Indexes),
             map.Keyspace.Partitioning
         );
         (IndexPlan Plan, IndexProgress Progress)? left = null;
@@ -52,9 +53,12 @@ internal sealed class QueryPage(
                 continue;
             var progress = await WaitForAsync(plan.Index, half);
             if (progress.Failure is { } failure)
-                Refusal ??= failure;
+                _refused ??= (plan.Index, failure);
             else if (plan.NeedsWideIndex && !progress.IsWide)
-                Refusal ??= plan.Index.NotReady("it is from release 0.4.0, and still gets further entries");
+                _refused ??= (
+                    plan.Index,
+                    plan.Index.NotReady("it is from release 0.4.0, and still gets further entries")
+                );
             else if (await TryIndexAsync(plan, progress, hasOtherWay: plan != plans[^1]) is { } page)
                 return page;
             else if (Refusal is null && Load < SortLoad.TooManyMatches)
@@ -70,16 +74,16 @@ internal sealed class QueryPage(
             return late;
         if (Load == SortLoad.TooManyMatches)
             return null;
-        if (Refusal is not { } refusal)
+        if (_refused is not var (index, refusal))
             return await ByScanAsync();
         try
         {
-            return await FallBackAsync(map, fitting[0].Index, began);
+            return await FallBackAsync(map, index, began);
         }
-        catch (GrainDbException late) when (late.Failure.Code == ErrorCode.Unavailable && budget.IsOver)
+        catch (GrainDbException scan) when (scan.Failure.Code == ErrorCode.Unavailable && budget.IsOver)
         {
             // The index has taken the time that the scan lacked. A client would take "unavailable" for a bad node.
-            throw new GrainDbException(refusal with { Detail = $"{refusal.Detail}; in its place, {late.Detail}" });
+            throw new GrainDbException(refusal with { Detail = $"{refusal.Detail}; in its place, {scan.Detail}" });
         }
     }
 
@@ -89,7 +93,7 @@ internal sealed class QueryPage(
         if (from.IsSorted && !isInPresent && _request.AsOf.IsZero && from.ReadTimestamp < map.Keyspace.CreatedAt)
             throw new GrainDbException(QueryStore.KeyspaceGone);
         if (from.Index == Guid.Empty)
-            return (await ContinueScanAsync(map))!;
+            return (await ContinueScanAsync(map, from))!;
         if (
             IndexPlan.AllFor(query, map.Indexes.Where(index => index.Id == from.Index)) is not [var plan]
             || from.IsSorted != Sorts(plan)
@@ -129,7 +133,7 @@ internal sealed class QueryPage(
         }
         catch (GrainDbException exception)
         {
-            Refusal ??= plan.Index.NotReady(exception.Failure.Detail);
+            _refused ??= (plan.Index, plan.Index.NotReady(exception.Failure.Detail));
             return null;
         }
     }
@@ -172,9 +176,10 @@ internal sealed class QueryPage(
         switch (turn)
         {
             case FallbackTurn.Scan:
-                return await ScanInTurnAsync(fallback);
+                return await ScanInTurnAsync([fallback]);
             case FallbackTurn.IndexCaughtUp:
-                (_isSecondTry, Refusal) = (true, null);
+                _isSecondTry = true;
+                _refused = null;
                 return await BeginAsync(map);
             default:
                 throw new GrainDbException(
@@ -186,16 +191,15 @@ internal sealed class QueryPage(
         }
     }
 
-    private Task<QueryResult?> ContinueScanAsync(KeyspaceMap map)
+    /// <summary>The cursor does not tell for which index the scan stands in, so it counts for all that fit.</summary>
+    private Task<QueryResult?> ContinueScanAsync(KeyspaceMap map, QueryPosition from)
     {
-        if (IndexPlan.AllFor(query, map.Indexes) is not [var plan, ..])
-            return ByScanAsync();
-        var fallback = waits.FallbackOf(plan.Index);
-        fallback.BeginLaterPage();
-        return ScanInTurnAsync(fallback);
+        var fallbacks = IndexPlan.AllFor(query, map.Indexes).ConvertAll(plan => waits.FallbackOf(plan.Index));
+        fallbacks.ForEach(fallback => fallback.BeginLaterPage(from.ResumeKey));
+        return ScanInTurnAsync(fallbacks);
     }
 
-    private async Task<QueryResult?> ScanInTurnAsync(FallbackScans fallback)
+    private async Task<QueryResult?> ScanInTurnAsync(List<FallbackScans> fallbacks)
     {
         QueryResult? page = null;
         try
@@ -204,7 +208,8 @@ internal sealed class QueryPage(
         }
         finally
         {
-            fallback.EndPage(page is not null && ExpectsNextPage(page));
+            var next = page is not null && ExpectsNextPage(page) ? page.Next!.ResumeKey : null;
+            fallbacks.ForEach(fallback => fallback.EndPage(next));
         }
     }
 

@@ -123,17 +123,38 @@ public sealed class LaneTests
     }
 
     [Fact]
-    public void A_feed_that_is_far_behind_waits()
+    public void Late_lookups_tell_how_far_they_have_come()
+    {
+        var keys = Array.ConvertAll(Keys, Encoding.UTF8.GetBytes);
+
+        var page = Begin(Scan(Keys.Length) with { Keys = keys, Patience = TimeSpan.Zero }).Answered();
+
+        Assert.InRange(page.Figures.Keys, 1, Keys.Length - 1);
+        Assert.Equal(Keys[..page.Figures.Keys], KeysOf(page));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_feed_that_is_far_behind_waits_and_that_of_an_indexer_passes_the_scans(bool isOfIndexer)
     {
         for (var batch = 0; batch < 10; batch++)
             _rig.Write([.. Enumerable.Range(0, 1000).Select(number => RangeRig.Put($"m{batch}/{number}", "v"))]);
-        var request = new RangeChanges { After = _written.Previous, Generation = 1 };
+        var request = new RangeChanges
+        {
+            After = _written.Previous,
+            Generation = 1,
+            IsOfIndexer = isOfIndexer,
+        };
+        var scan = Begin(Scan(3 * SliceRows));
 
         var changes = _rig.Leader.Changes.ReadAsync(request, TestContext.Current.CancellationToken).AsTask();
 
-        Assert.Equal(1, _lane.Waiting);
-        TakeAllTurns();
+        Assert.Equal(2, _lane.Waiting);
+        while (!changes.IsCompleted)
+            _slices.Dequeue()();
         Assert.Equal("k00"u8, changes.Answered().Changes[0].Key.Span);
+        Assert.Equal(!isOfIndexer, scan.IsCompleted);
     }
 
     private static IEnumerable<string> KeysOf(ScanResult page) =>
