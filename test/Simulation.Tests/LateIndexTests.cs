@@ -6,7 +6,6 @@ using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Hosting;
 using GrainDb.Simulation.Queries;
-using Xunit;
 using static GrainDb.Simulation.Queries.CalmQueries;
 
 namespace GrainDb.Simulation.Tests;

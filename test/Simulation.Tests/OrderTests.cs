@@ -1,5 +1,4 @@
 using System.Text;
-using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;

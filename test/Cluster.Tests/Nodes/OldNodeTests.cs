@@ -8,7 +8,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Nodes;
 
-/// <summary>A running node that answers as one of 0.5.0 or 0.4.0 does, or as an earlier one: without a format.</summary>
+/// <summary>
+/// A running node that answers as one of 0.5.0 or 0.4.0 does, or as an earlier one: without a format.
+/// </summary>
 public sealed class OldNodeTests
 {
     private const int Old = 2;

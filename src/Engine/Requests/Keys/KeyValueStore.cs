@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Filters;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
