@@ -17,12 +17,12 @@ internal sealed class ConnectionPace(int processors, int mostWaiting, TimeProvid
         IThreadPoolWorkItem
 {
     /// <summary>The pause after a round while calls wait for room.</summary>
-    public static readonly TimeSpan HeldPause = TimeSpan.FromMilliseconds(20);
+    public static readonly TimeSpan HeldPause = TimeSpan.FromMilliseconds(10);
 
     public static readonly TimeSpan OverloadedPause = TimeSpan.FromMilliseconds(80);
 
     /// <summary>Outlasts the ticks of a queue, each of which holds back again.</summary>
-    public static readonly TimeSpan HoldTime = 10 * AdmissionQueue.TickPeriod;
+    public static readonly TimeSpan HoldTime = 20 * AdmissionQueue.TickPeriod;
 
     private readonly Lock _lock = new();
     private readonly LinkedList<TaskCompletionSource<bool>> _waiters = [];
@@ -53,7 +53,7 @@ internal sealed class ConnectionPace(int processors, int mostWaiting, TimeProvid
         }
     }
 
-    /// <param name="closed">Cancelled when the caller closes the connection.</param>
+    /// <param name="closed">Cancelled when the connection is closed or its time is over.</param>
     /// <returns>Whether to serve the connection. If not, close it.</returns>
     public async Task<bool> WaitAsync(CancellationToken closed)
     {

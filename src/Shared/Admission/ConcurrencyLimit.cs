@@ -35,6 +35,7 @@ internal sealed class ConcurrencyLimit(int least)
     private double _limit = least;
     private TimeSpan _usual;
     private TimeSpan _usedAt;
+    private long _samples;
     private int _silentTicks;
 
     public int Running { get; private set; }
@@ -68,6 +69,10 @@ internal sealed class ConcurrencyLimit(int least)
         var took = now - ticket.Began - waited;
         if (ending == Ending.Succeeded)
             LearnUsual(took, ticket.Others);
+
+        // If the rest of the call was slow too, then busy processors have probably caused its wait.
+        if (took > _usual + Jitter)
+            took += waited;
         if (ending != Ending.Inconclusive)
         {
             _silentTicks = 0;
@@ -97,10 +102,16 @@ internal sealed class ConcurrencyLimit(int least)
 
     private void LearnUsual(TimeSpan took, int others)
     {
-        if (others < FewCalls || took < _usual / 2)
+        // The first calls of a burst are slowed by the later ones. They count only while nothing better is known.
+        if ((others < FewCalls && (Running <= FewCalls || _samples < FewCalls)) || took < _usual / 2)
+        {
             _usual += (took - _usual) / 8;
+            _samples++;
+        }
         else if (_limit <= least && took > _usual + Tolerance && _usual < LongestWay)
+        {
             _usual += ((took < LongestWay ? took : LongestWay) - _usual) / (4 * least);
+        }
     }
 
     private void Set(double limit) => _limit = Math.Clamp(limit, least, Most);

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using GrainDb.Api.Errors;
 using GrainDb.Api.Requests;
+using GrainDb.Api.Telemetry;
 using GrainDb.Membership.Starting;
 using GrainDb.Membership.Trust;
 using GrainDb.Silo.Configuration;
@@ -57,7 +58,7 @@ internal sealed partial class HttpsCertificate
         }
     }
 
-    public void Configure(ListenOptions listen)
+    public void Configure(ListenOptions listen, ConnectionPace pace)
     {
         var logger = listen.ApplicationServices.GetRequiredService<ILogger<HttpsCertificate>>();
         lock (_lock)
@@ -68,8 +69,15 @@ internal sealed partial class HttpsCertificate
         listen.UseHttps(
             new TlsHandshakeCallbackOptions
             {
-                OnConnection = async _ =>
+                // The caller's first message has come by now, so the dear part of the handshake follows at once.
+                OnConnection = async handshake =>
                 {
+                    using var ending = CancellationTokenSource.CreateLinkedTokenSource(
+                        handshake.CancellationToken,
+                        handshake.Connection.ConnectionClosed
+                    );
+                    if (!await pace.WaitAsync(ending.Token))
+                        throw new OperationCanceledException(); // Kestrel closes the connection quietly
                     await SocketThreadMiddleware.LeaveAsync(); // a socket's thread must not read files
                     return new SslServerAuthenticationOptions { ServerCertificateContext = GetCurrent(logger) };
                 },

@@ -160,14 +160,7 @@ public static class HttpHosting
         void ConfigureEndpoint(ListenOptions listen)
         {
             SocketThreads.Configure(listen);
-            listen.Use(next =>
-                async connection =>
-                {
-                    if (await pace.WaitAsync(connection.ConnectionClosed))
-                        await next(connection);
-                }
-            );
-            certificate?.Configure(listen);
+            certificate?.Configure(listen, pace);
             listen.ApplicationServices.GetRequiredService<IdleConnections>().Watch(listen);
         }
     }

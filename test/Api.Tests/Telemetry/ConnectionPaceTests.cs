@@ -20,18 +20,18 @@ public sealed class ConnectionPaceTests
     }
 
     [Theory]
-    [InlineData(false, 8)]
+    [InlineData(false, 16)]
     [InlineData(true, 2)]
     public async Task While_calls_wait_few_connections_are_served_and_the_newest_first(bool isOverloaded, int served)
     {
         _pace.HoldBack(isOverloaded);
         var connections = Connect(51)[1..]; // the first has had a round by itself
 
-        Pass(rounds: 4);
+        Pass(rounds: 8);
 
         Assert.Equal(50 - served, _pace.Count);
         Assert.All(await Task.WhenAll(connections[^served..]), Assert.True);
-        Pass(rounds: 25);
+        Pass(rounds: 200);
         Assert.All(await Task.WhenAll(connections), Assert.True);
     }
 

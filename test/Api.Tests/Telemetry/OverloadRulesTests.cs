@@ -121,6 +121,18 @@ public sealed class OverloadRulesTests
     }
 
     [Fact]
+    public void A_wait_for_the_index_does_not_excuse_a_query_that_was_slow_besides()
+    {
+        var model = new LoadModel(capacity: 600);
+        model.Offer(100, seconds: 2);
+
+        model.IndexWait = 200;
+        model.Offer(2400, seconds: 10);
+
+        Assert.InRange(model.Running, LoadModel.Least, 160);
+    }
+
+    [Fact]
     public void The_room_that_a_stall_has_made_is_gone_before_a_later_overload()
     {
         var model = new LoadModel(capacity: 600) { IndexWait = 2000 };

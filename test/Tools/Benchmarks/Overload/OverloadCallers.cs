@@ -45,6 +45,9 @@ internal sealed class OverloadCallers : IDisposable
             Timeout = TimeSpan.FromSeconds(10),
         };
         _http.DefaultRequestHeaders.Authorization = new("Bearer", key);
+
+        // Programs call a name, which the handshake then carries.
+        _http.DefaultRequestHeaders.Host = "localhost";
     }
 
     public async Task FillAsync()
