@@ -20,6 +20,11 @@ internal sealed class ConcurrencyLimit(int least)
     /// <summary>A call that began beside fewer calls than this shows the usual duration.</summary>
     private const int FewCalls = 16;
 
+    private const int TicksOfSilence = 3;
+
+    /// <summary>A shorter silence also occurs under overload, when many calls wait for the same round or flush.</summary>
+    private const int TicksOfStall = 7;
+
     private const int Most = 16_384;
     private const int LeastStepInStall = 16;
 
@@ -93,11 +98,9 @@ internal sealed class ConcurrencyLimit(int least)
     /// <returns>Whether the calls are stalled.</returns>
     public bool Tick()
     {
-        if (++_silentTicks <= 2)
-            return false;
-        if (!HasRoom)
+        if (++_silentTicks >= TicksOfSilence && !HasRoom)
             Set(Running + Math.Max(LeastStepInStall, Running / 4));
-        return true;
+        return _silentTicks >= TicksOfStall;
     }
 
     private void LearnUsual(TimeSpan took, int others)

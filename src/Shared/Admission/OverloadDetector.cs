@@ -7,8 +7,14 @@ namespace GrainDb.Shared.Admission;
 /// </summary>
 internal sealed class OverloadDetector
 {
-    /// <summary>So many calls are no overload, however slow the machine is.</summary>
+    /// <summary>A program can begin so many calls within a moment, and then go on with that number.</summary>
     public const int UsualCalls = 1_100;
+
+    /// <summary>So many calls are never an overload, however slow the machine is.</summary>
+    public const int FewCalls = 256;
+
+    /// <summary>A number between these two is an overload if it still rises after so many checks.</summary>
+    private const int ChecksOfLongRise = 15;
 
     /// <summary>If so many calls have needed a new connection, it is too dear to wait for more evidence.</summary>
     public const int ManyConnections = 256;
@@ -25,6 +31,8 @@ internal sealed class OverloadDetector
     private int _ticks;
     private int _calls;
     private int _rises;
+    private int _checksOfRise;
+    private bool _hasRisenLong;
     private bool _hasStalled;
     private bool _hasRefused;
 
@@ -43,7 +51,7 @@ internal sealed class OverloadDetector
             return;
         if (IsOverloaded)
             CheckEnd(calls);
-        else if (KeepsGrowing(calls + connections) && calls + connections > UsualCalls)
+        else if (KeepsGrowing(calls + connections) && calls + connections > (_hasRisenLong ? FewCalls : UsualCalls))
             IsOverloaded = longestWait >= LongWait || connections >= ManyConnections;
         _ticks = 0;
         _hasStalled = false;
@@ -54,6 +62,7 @@ internal sealed class OverloadDetector
     private bool KeepsGrowing(int calls)
     {
         var step = Math.Max(Noise, _calls / 8);
+        _checksOfRise = _rises == 0 ? 0 : _checksOfRise + 1;
         if (_hasStalled || calls <= _calls - step)
         {
             _rises = 0;
@@ -62,6 +71,7 @@ internal sealed class OverloadDetector
         else if (calls >= _calls + step)
         {
             _rises++;
+            _hasRisenLong = _checksOfRise >= ChecksOfLongRise;
             _calls = calls;
         }
 

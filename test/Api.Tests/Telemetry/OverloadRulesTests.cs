@@ -18,7 +18,7 @@ public sealed class OverloadRulesTests
 
         Assert.InRange(model.InTime, 18 * capacity, 20 * capacity);
         Assert.NotEqual(0, model.Refused);
-        model.Offer(capacity / 2, seconds: 1);
+        model.Offer(capacity / 2, seconds: 3);
         model.Begin(1000);
         model.Offer(capacity / 2, seconds: 5);
         Assert.Equal((0, 0), (model.Refused, model.Waiting));
@@ -33,6 +33,16 @@ public sealed class OverloadRulesTests
         model.Offer(1100, seconds: 10);
 
         Assert.InRange(model.InTime, 9900, 10_100);
+    }
+
+    [Fact]
+    public void An_overload_of_a_slow_cluster_is_noticed_before_a_thousand_calls_wait()
+    {
+        var model = new LoadModel(capacity: 200);
+
+        model.Offer(400, seconds: 4);
+
+        Assert.NotEqual(0, model.Refused);
     }
 
     [Theory]

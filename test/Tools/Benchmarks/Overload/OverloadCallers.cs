@@ -137,7 +137,7 @@ internal sealed class OverloadCallers : IDisposable
             using var answer = JsonDocument.Parse(await response.Content.ReadAsByteArrayAsync());
             if (!response.IsSuccessStatusCode)
                 return $"{answer.RootElement.GetProperty("code")}/{answer.RootElement.GetProperty("outcome")}";
-            return answer.RootElement.GetProperty("items").GetArrayLength() == OrdersOfQuery ? null : "wrong_answer";
+            return answer.RootElement.GetProperty("items").GetArrayLength() == OrdersOfQuery ? null : "short_page";
         }
         catch (HttpRequestException failure)
         {
