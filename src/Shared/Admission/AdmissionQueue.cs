@@ -20,7 +20,7 @@ internal sealed class AdmissionQueue(
     /// <summary>The header in which a node says for how long a query has waited for its index.</summary>
     public const string IndexWaitHeader = "GrainDb-Index-Wait-Ms";
 
-    public static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(50);
+    public static readonly TimeSpan TickPeriod = ConcurrencyLimit.TickPeriod;
 
     private readonly Lock _lock = new();
     private readonly ConcurrencyLimit _limit = new(least);

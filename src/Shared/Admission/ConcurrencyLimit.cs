@@ -8,6 +8,8 @@ namespace GrainDb.Shared.Admission;
 /// <param name="least">So many calls may always be under way.</param>
 internal sealed class ConcurrencyLimit(int least)
 {
+    public static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(50);
+
     /// <summary>An answer is late if it takes so much longer than usual.</summary>
     public static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(150);
 
@@ -37,9 +39,13 @@ internal sealed class ConcurrencyLimit(int least)
     /// <summary>A limit that is less than half used is halved after this time, since nothing has tested it.</summary>
     private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(1);
 
+    /// <summary>Twice this much silence is a stall, however slow the last answers were.</summary>
+    private static readonly TimeSpan LongestRecent = TimeSpan.FromSeconds(1);
+
     private double _limit = least;
     private TimeSpan _usual;
     private TimeSpan _usedAt;
+    private TimeSpan _recent;
     private long _samples;
     private int _silentTicks;
 
@@ -81,6 +87,7 @@ internal sealed class ConcurrencyLimit(int least)
         if (ending != Ending.Inconclusive)
         {
             _silentTicks = 0;
+            _recent += ((took < LongestRecent ? took : LongestRecent) - _recent) / 8;
             if (ending == Ending.Overloaded || took > _usual + Tolerance)
                 Set(_limit - 0.5);
             else if (IsUsed)
@@ -91,14 +98,17 @@ internal sealed class ConcurrencyLimit(int least)
     }
 
     /// <summary>
-    /// Call this regularly while calls find no room. Overloaded nodes still answer all the time. So calls that get no
+    /// Call this at each <see cref="TickPeriod"/> while calls find no room. Overloaded nodes still answer all the time. So calls that get no
     /// answers at all wait for something else, such as an election, and must make room for others.
     /// </summary>
     /// <remarks>It counts ticks instead of time, so that a pause of this process is no stall of the calls.</remarks>
     /// <returns>Whether the calls are stalled.</returns>
     public bool Tick()
     {
-        if (++_silentTicks >= TicksOfSilence && !HasRoom)
+        // Slow calls often end together, so a silence means nothing until it is longer than they have been taking.
+        if (++_silentTicks * TickPeriod < 2 * _recent)
+            return false;
+        if (_silentTicks >= TicksOfSilence && !HasRoom)
             Set(Running + Math.Max(LeastStepInStall, Running / 4));
         return _silentTicks >= TicksOfStall;
     }

@@ -119,6 +119,22 @@ public sealed class OverloadRulesTests
     }
 
     [Fact]
+    public void Slow_calls_that_end_together_are_not_stalled_in_between()
+    {
+        var limit = new ConcurrencyLimit(least: 64);
+        var tickets = Enumerable.Range(0, 64).Select(_ => limit.Begin(TimeSpan.Zero)).ToList();
+        var second = TimeSpan.FromSeconds(1);
+        foreach (var ticket in tickets)
+        {
+            limit.End(ticket, second, Ending.Failed, waited: TimeSpan.Zero);
+            limit.Begin(second);
+        }
+
+        Assert.All(Enumerable.Range(0, 20), _ => Assert.False(limit.Tick()));
+        Assert.False(limit.HasRoom);
+    }
+
+    [Fact]
     public void Queries_that_wait_for_their_index_are_no_overload()
     {
         var model = new LoadModel(capacity: 2000);
