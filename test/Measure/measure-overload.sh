@@ -71,8 +71,7 @@ measure() { # work caller
 }
 
 "$program" init --data "$scratch/graindb" >/dev/null
-# They start on both cores, which is quicker, but size their threads for the one that they keep.
-DOTNET_PROCESSOR_COUNT=1 start_secured graindb "$program"
+start_secured graindb "$program"
 for keyspace in orders drafts; do ask graindb 0 "/v1/keyspaces/$keyspace" -X PUT --json '{}' >/dev/null; done
 # shellcheck disable=SC2154 # peers.sh sets it
 for id in ${group[graindb]}; do taskset -apc 0 "$id" >/dev/null; done
