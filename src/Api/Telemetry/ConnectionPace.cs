@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using GrainDb.Shared.Admission;
 
 namespace GrainDb.Api.Telemetry;
@@ -7,7 +8,7 @@ namespace GrainDb.Api.Telemetry;
 /// Lets new connections wait before their handshake. A caller with HTTP/1.1 opens a connection for each call that has no
 /// answer yet, and a handshake costs as much as several calls. So a node that falls behind would spend its time on
 /// handshakes, and its heartbeats would wait behind thousands of them. The newest connection goes first, because the
-/// call of an old one has usually found another connection, and a probe must not wait. Thread-safe.
+/// call of an old one has usually found another connection. Thread-safe.
 /// </summary>
 /// <param name="processors">So many connections are served in a round.</param>
 /// <param name="mostWaiting">Beyond so many, the oldest are given up, so that the server still accepts others.</param>
@@ -24,9 +25,17 @@ internal sealed class ConnectionPace(int processors, int mostWaiting, TimeProvid
     /// <summary>Outlasts the ticks of a queue, each of which holds back again.</summary>
     public static readonly TimeSpan HoldTime = 20 * AdmissionQueue.TickPeriod;
 
+    /// <summary>Each host may skip the line once in this time.</summary>
+    public static readonly TimeSpan FirstOfHostEvery = TimeSpan.FromSeconds(1);
+
+    /// <summary>Bounds the handshakes that skip the line in that time.</summary>
+    private const int MostHostsFirst = 100;
+
     private readonly Lock _lock = new();
+    private readonly HashSet<IPAddress> _recentHosts = [];
     private readonly LinkedList<TaskCompletionSource<bool>> _waiters = [];
     private readonly long _created = time.GetTimestamp();
+    private TimeSpan _recentSince;
     private TimeSpan _heldUntil;
     private TimeSpan _overloadedUntil;
     private bool _isRoundDue;
@@ -53,15 +62,18 @@ internal sealed class ConnectionPace(int processors, int mostWaiting, TimeProvid
         }
     }
 
+    /// <param name="host">Who connects; null if that is not known.</param>
     /// <param name="closed">Cancelled when the connection is closed or its time is over.</param>
     /// <returns>Whether to serve the connection. If not, close it.</returns>
-    public async Task<bool> WaitAsync(CancellationToken closed)
+    public async Task<bool> WaitAsync(IPAddress? host, CancellationToken closed)
     {
         var waiter = new LinkedListNode<TaskCompletionSource<bool>>(
             new(TaskCreationOptions.RunContinuationsAsynchronously)
         );
         lock (_lock)
         {
+            if (host is not null && IsFirstOf(host))
+                return true;
             _waiters.AddLast(waiter);
             if (_waiters.Count > mostWaiting)
                 Answer(_waiters.First!, isServed: false);
@@ -103,6 +115,19 @@ internal sealed class ConnectionPace(int processors, int mostWaiting, TimeProvid
 
         var pause = Now < _overloadedUntil ? OverloadedPause : HeldPause;
         _pause = time.CreateTimer(_ => Execute(), state: null, pause, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Probes, scrapes and operators connect seldom, and must not wait behind a host that floods.</summary>
+    private bool IsFirstOf(IPAddress host)
+    {
+        Debug.Assert(_lock.IsHeldByCurrentThread);
+        if (Now - _recentSince >= FirstOfHostEvery)
+        {
+            _recentHosts.Clear();
+            _recentSince = Now;
+        }
+
+        return _recentHosts.Count < MostHostsFirst && _recentHosts.Add(host);
     }
 
     private void Answer(LinkedListNode<TaskCompletionSource<bool>> waiter, bool isServed)

@@ -72,8 +72,18 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
         var began = time.GetTimestamp();
         var timeout = RequestTimeout.Read(context.Request.Headers);
         var ticket = await queue.EnterAsync(timeout / 2, context.RequestAborted);
-        if (ticket is not null)
-            RequestTimeout.Replace(context.Request.Headers, timeout - time.GetElapsedTime(began));
+        if (ticket is null)
+            return null;
+
+        // A busy thread pool can use up the rest. A write that began then would end with an unknown outcome.
+        var left = timeout - time.GetElapsedTime(began);
+        if (left <= TimeSpan.Zero)
+        {
+            queue.Leave(ticket.Value, Ending.Overloaded);
+            return null;
+        }
+
+        RequestTimeout.Replace(context.Request.Headers, left);
         return ticket;
     }
 
@@ -81,7 +91,7 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
     {
         var ending = failure?.Code switch
         {
-            null => Ending.Succeeded,
+            null or ErrorCode.KeyNotFound or ErrorCode.VersionMismatch => Ending.Succeeded,
             ErrorCode.IndexNotReady => Ending.Inconclusive,
             ErrorCode.Overloaded => Ending.Overloaded,
             _ => Ending.Failed,

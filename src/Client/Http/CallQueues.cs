@@ -46,7 +46,7 @@ internal sealed class CallQueues(TimeProvider time)
         var ending = answer switch
         {
             null or { Failure.Code: Failure.IndexNotReady } => Ending.Inconclusive,
-            { Failure: null } => Ending.Succeeded,
+            { Failure: null or { Code: Failure.KeyNotFound or Failure.VersionMismatch } } => Ending.Succeeded,
             { Failure.Code: Failure.Overloaded } => Ending.Overloaded,
             _ => Ending.Failed,
         };

@@ -27,8 +27,16 @@ internal static class RetryRules
     /// Returns the failure to report if the time runs out now. The last attempt has so little time that it can come too
     /// late, and that must not hide why the attempts before it failed.
     /// </summary>
-    public static Failure ReasonAfter(Failure last, Failure? before) =>
-        last.Code == Failure.UntimelyAttempt ? before ?? last : last;
+    /// <param name="last">The failure of the last attempt.</param>
+    /// <param name="limit">The time that this attempt had.</param>
+    /// <param name="before">What would have been reported without it.</param>
+    public static Failure ReasonAfter(Failure last, TimeSpan limit, Failure? before)
+    {
+        // A query spends nearly all of an attempt's time waiting for its index, so a short pause loses the answer.
+        if (before is { Code: Failure.IndexNotReady } && last.Code == Failure.NoAnswer && limit <= LeastAttempt)
+            return before;
+        return last.Code == Failure.UntimelyAttempt ? before ?? last : last;
+    }
 
     /// <summary>Whether a transaction certainly had no effect and can run again from its beginning.</summary>
     public static bool IsOverForTransaction(Failure failure) =>

@@ -195,7 +195,7 @@ internal sealed class Transport : IDisposable
             call.MayShare &= attempts < _endpoints.Count; // a proxy may fail only bundles
             call.MayArriveAgain |= failure.Outcome == Outcome.Unknown;
             isUnknown |= call.IsWrite && failure.Outcome == Outcome.Unknown;
-            reason = RetryRules.ReasonAfter(failure, reason);
+            reason = RetryRules.ReasonAfter(failure, limit, reason);
             if (call.IsIncrement && isUnknown)
             {
                 route ??= new(endpoint, call.LeaderOf!.Value.Keyspace);

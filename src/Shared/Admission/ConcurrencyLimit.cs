@@ -46,6 +46,7 @@ internal sealed class ConcurrencyLimit(int least)
     private TimeSpan _usual;
     private TimeSpan _usedAt;
     private TimeSpan _recent;
+    private TimeSpan? _promptAt;
     private long _samples;
     private int _silentTicks;
 
@@ -88,10 +89,15 @@ internal sealed class ConcurrencyLimit(int least)
         {
             _silentTicks = 0;
             _recent += ((took < LongestRecent ? took : LongestRecent) - _recent) / 8;
-            if (ending == Ending.Overloaded || took > _usual + Tolerance)
+            if (ending == Ending.Succeeded && IsPrompt(now - ticket.Began))
+                _promptAt = now;
+
+            // An overload slows all answers. If some are prompt, the late ones have a longer way or more to do.
+            var isLate = took > _usual + Tolerance && !(now - _promptAt <= Tolerance);
+            if (ending == Ending.Overloaded || isLate)
                 Set(_limit - 0.5);
             else if (IsUsed)
-                Set(_limit + (took <= (2 * _usual) + Jitter ? 1 : GrowthPerSecond * took.TotalSeconds / _limit));
+                Set(_limit + (IsPrompt(took) ? 1 : GrowthPerSecond * took.TotalSeconds / _limit));
         }
 
         Running--;
@@ -112,6 +118,8 @@ internal sealed class ConcurrencyLimit(int least)
             Set(Running + Math.Max(LeastStepInStall, Running / 4));
         return _silentTicks >= TicksOfStall;
     }
+
+    private bool IsPrompt(TimeSpan took) => took <= (2 * _usual) + Jitter;
 
     private void LearnUsual(TimeSpan took, int others)
     {
@@ -141,6 +149,7 @@ internal enum Ending
     /// <summary>Nothing: it was cancelled, or has waited in vain for an index.</summary>
     Inconclusive,
 
+    /// <summary>It has gone the whole way, even if it has found no key, or its condition was not met.</summary>
     Succeeded,
 
     /// <summary>Its duration counts, but is not the usual one, because a refusal can skip most of the way.</summary>

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -76,7 +77,8 @@ internal sealed partial class HttpsCertificate
                         handshake.CancellationToken,
                         handshake.Connection.ConnectionClosed
                     );
-                    if (!await pace.WaitAsync(ending.Token))
+                    var host = (handshake.Connection.RemoteEndPoint as IPEndPoint)?.Address;
+                    if (!await pace.WaitAsync(host, ending.Token))
                         throw new OperationCanceledException(); // Kestrel closes the connection quietly
                     await SocketThreadMiddleware.LeaveAsync(); // a socket's thread must not read files
                     return new SslServerAuthenticationOptions { ServerCertificateContext = GetCurrent(logger) };

@@ -1,3 +1,4 @@
+using System.Net;
 using GrainDb.Api.Telemetry;
 using Microsoft.Extensions.Time.Testing;
 
@@ -41,14 +42,31 @@ public sealed class ConnectionPaceTests
         _pace.HoldBack(isOverloaded: false);
         Assert.True(await Connect(1)[0]);
 
-        Assert.False(await _pace.WaitAsync(new CancellationToken(canceled: true)));
+        Assert.False(await _pace.WaitAsync(host: null, new CancellationToken(canceled: true)));
         Assert.Equal(0, _pace.Count);
         Assert.False(await Connect(101)[0]);
         Assert.Equal(100, _pace.Count);
     }
 
+    [Fact]
+    public void A_host_that_connects_seldom_passes_one_that_floods()
+    {
+        var (flooding, probing) = (IPAddress.Parse("127.0.0.2"), IPAddress.Parse("127.0.0.3"));
+        var cancellation = TestContext.Current.CancellationToken;
+        for (var second = 0; second < 2; second++)
+        {
+            _pace.HoldBack(isOverloaded: true);
+            var flood = Enumerable.Range(0, 40).Select(_ => _pace.WaitAsync(flooding, cancellation)).ToList();
+
+            Assert.True(_pace.WaitAsync(probing, cancellation).IsCompletedSuccessfully);
+            Assert.False(flood[^1].IsCompleted);
+            _time.Advance(ConnectionPace.FirstOfHostEvery);
+            _pace.HoldBack(isOverloaded: true);
+        }
+    }
+
     private Task<bool>[] Connect(int count) =>
-        [.. Enumerable.Range(0, count).Select(_ => _pace.WaitAsync(TestContext.Current.CancellationToken))];
+        [.. Enumerable.Range(0, count).Select(_ => _pace.WaitAsync(host: null, TestContext.Current.CancellationToken))];
 
     private void Pass(int rounds)
     {

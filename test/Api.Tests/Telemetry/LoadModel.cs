@@ -18,12 +18,16 @@ internal sealed class LoadModel(int capacity)
     private double _busyUntil;
     private double _owed;
     private int _now;
+    private int _begun;
 
     /// <summary>Milliseconds that each call takes without using the cluster.</summary>
     public int Way { get; set; } = 1;
 
     /// <summary>The same, but the answer says so.</summary>
     public int IndexWait { get; set; }
+
+    /// <summary>Every so many calls, one takes a millisecond instead of <see cref="Way"/>; zero for none.</summary>
+    public int NearEvery { get; init; }
 
     public int InTime { get; private set; }
 
@@ -97,7 +101,8 @@ internal sealed class LoadModel(int capacity)
         while (_limit.HasRoom && _waiting.TryDequeue(out var due))
         {
             _busyUntil = Math.Max(_busyUntil, _now) + (1000.0 / capacity);
-            _running.Enqueue((_limit.Begin(At(_now)), due, IndexWait), _busyUntil + Way + IndexWait);
+            var way = NearEvery > 0 && ++_begun % NearEvery == 0 ? 1 : Way;
+            _running.Enqueue((_limit.Begin(At(_now)), due, IndexWait), _busyUntil + way + IndexWait);
         }
 
         for (; _detector is { IsOverloaded: true } && _waiting.TryDequeue(out _); Refused++)

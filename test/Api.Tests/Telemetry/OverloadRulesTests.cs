@@ -58,6 +58,19 @@ public sealed class OverloadRulesTests
         Assert.InRange(model.InTime, 0.95 * 2000 * 1000 / way, double.MaxValue);
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(10)]
+    public void Far_calls_beside_near_ones_are_no_overload(int nearEvery)
+    {
+        var model = new LoadModel(capacity: 20_000) { Way = 250, NearEvery = nearEvery };
+        model.Repeat(500, seconds: 10);
+
+        model.Repeat(500, seconds: 2);
+
+        Assert.Equal((0, 0), (model.Refused, model.Waiting));
+    }
+
     [Fact]
     public void The_limit_recovers_when_the_way_gets_longer_under_load()
     {

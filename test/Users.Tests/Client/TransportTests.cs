@@ -84,6 +84,19 @@ public sealed class TransportTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(1, "index_not_ready")]
+    [InlineData(2, "no_answer")]
+    public void A_short_attempt_without_an_answer_does_not_hide_that_the_index_is_not_ready(int seconds, string code)
+    {
+        var notReady = new Failure("index_not_ready", Outcome.NotApplied, "");
+
+        Assert.Equal(
+            code,
+            RetryRules.ReasonAfter(Failure.Unanswered(""), TimeSpan.FromSeconds(seconds), notReady).Code
+        );
+    }
+
     [Fact]
     public async Task An_untimely_last_attempt_does_not_hide_why_the_others_failed()
     {
