@@ -14,8 +14,8 @@ internal sealed class TimeSlice
 
     /// <summary>
     /// Call this after a change was delivered, so that it delays none that the loop has waited for.
-    /// It continues behind the work that is ready. <c>Task.Run</c> would not do: a thread of the pool puts that into its
-    /// own queue, which it serves before the common one.
+    /// It continues behind the work that is ready. <c>Task.Run</c> would not do: a thread of the pool puts that into
+    /// its own queue, which it serves before the common one.
     /// </summary>
     public async ValueTask YieldIfOverAsync()
     {

@@ -8,8 +8,8 @@
 #           leader  plain HTTP to the leader              burst   the client with 100 000 calls at once
 #           far     the client with 1 000 calls under way and a round trip of 80 ms. Measure it in a run of its own
 #
-# The capacity is what 64 callers get in SECS (10) seconds, after WARM (30) seconds of the same. Then each of TIMES (2 4)
-# times as many calls are due on a fixed schedule for SECS seconds. A call is in time within a second of being due.
+# The capacity is what 64 callers get in SECS (10) seconds, after WARM (30) seconds of the same. Then each of TIMES (2
+# 4) times as many calls are due on a fixed schedule for SECS seconds. A call is in time within a second of being due.
 # BASE_PORT (28700), CONFIGURATION (Release). BINARY is another program, whose own client is used then.
 # LOGS (none) is a directory that gets the nodes' log. Needs two cores.
 # For Linux. Exit codes: 0 done, also if calls failed; 2 wrong use; any other: it could not go on.
@@ -20,6 +20,7 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 built=bin/${CONFIGURATION:-Release}/net10.0
 program=${BINARY:-$repository/src/Silo/$built/graindb}
 : "${BASE_PORT:=28700}" "${SECS:=10}" "${WARM:=30}"
+# shellcheck disable=SC2034 # peers.sh reads it
 declare -A port=([graindb]=$BASE_PORT)
 read -ra cases <<<"${*:-query:client query:http query:leader put:client put:burst put:http put:leader}"
 usage() { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2 && exit 2; }
@@ -29,6 +30,7 @@ for part in peers secured; do
     . "$repository/test/Measure/compare/$part.sh"
 done
 
+# shellcheck disable=SC2154 # peers.sh sets it
 [ -z "${LOGS:-}" ] || trap 'mkdir -p "$LOGS" && cp "$scratch"/*.log "$LOGS" || true; end_peers' EXIT
 
 secure_urls() { urls "$1" | sed s/http/https/g; } # port

@@ -5,8 +5,8 @@ using GrainDb.Shared.Admission;
 namespace GrainDb.Api.Telemetry;
 
 /// <summary>
-/// Lets new connections wait before their handshake. A caller with HTTP/1.1 opens a connection for each call that has no
-/// answer yet, and a handshake costs as much as several calls. So a node that falls behind would spend its time on
+/// Lets new connections wait before their handshake. A caller with HTTP/1.1 opens a connection for each call that has
+/// no answer yet, and a handshake costs as much as several calls. So a node that falls behind would spend its time on
 /// handshakes, and its heartbeats would wait behind thousands of them. The newest connection goes first, because the
 /// call of an old one has usually found another connection. Thread-safe.
 /// </summary>
@@ -97,7 +97,9 @@ internal sealed class ConnectionPace(int processors, int mostWaiting, TimeProvid
             RunRound();
     }
 
-    /// <summary>Without a pause, the next round comes behind the work that is ready, so an idle node loses no time.</summary>
+    /// <summary>
+    /// Without a pause, the next round comes behind the work that is ready, so an idle node loses no time.
+    /// </summary>
     private void RunRound()
     {
         Debug.Assert(_lock.IsHeldByCurrentThread);

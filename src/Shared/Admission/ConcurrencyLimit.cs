@@ -24,7 +24,9 @@ internal sealed class ConcurrencyLimit(int least)
 
     private const int TicksOfSilence = 3;
 
-    /// <summary>A shorter silence also occurs under overload, when many calls wait for the same round or flush.</summary>
+    /// <summary>
+    /// A shorter silence also occurs under overload, when many calls wait for the same round or flush.
+    /// </summary>
     private const int TicksOfStall = 7;
 
     private const int Most = 16_384;
@@ -104,8 +106,8 @@ internal sealed class ConcurrencyLimit(int least)
     }
 
     /// <summary>
-    /// Call this at each <see cref="TickPeriod"/> while calls find no room. Overloaded nodes still answer all the time. So calls that get no
-    /// answers at all wait for something else, such as an election, and must make room for others.
+    /// Call this at each <see cref="TickPeriod"/> while calls find no room. Overloaded nodes still answer all the time.
+    /// So calls that get no answers at all wait for something else, such as an election, and must make room for others.
     /// </summary>
     /// <remarks>It counts ticks instead of time, so that a pause of this process is no stall of the calls.</remarks>
     /// <returns>Whether the calls are stalled.</returns>

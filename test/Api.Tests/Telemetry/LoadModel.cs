@@ -54,7 +54,9 @@ internal sealed class LoadModel(int capacity)
             _owed %= 1;
         });
 
-    /// <summary>Each caller begins a call when its last has ended. They join one by one. The counts begin anew.</summary>
+    /// <summary>
+    /// Each caller begins a call when its last has ended. They join one by one. The counts begin anew.
+    /// </summary>
     public void Repeat(int callers, int seconds)
     {
         var joined = Running + Waiting;

@@ -1,7 +1,6 @@
 using GrainDb.Api.Requests;
 using GrainDb.Api.Telemetry;
 using GrainDb.Api.Tests.Serving;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Shared.Admission;
 using Microsoft.AspNetCore.Http;

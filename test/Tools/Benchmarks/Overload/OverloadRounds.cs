@@ -88,7 +88,9 @@ internal static class OverloadRounds
 
         public int UnderWay => Volatile.Read(ref _underWay);
 
-        /// <summary>If this is long, the caller is overloaded itself, and the round says little about the nodes.</summary>
+        /// <summary>
+        /// If this is long, the caller is overloaded itself, and the round says little about the nodes.
+        /// </summary>
         public TimeSpan Behind { get; private set; }
 
         public int Succeeded => _succeeded;
