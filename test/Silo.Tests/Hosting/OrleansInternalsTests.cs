@@ -19,7 +19,7 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 
-/// <summary>What the server assumes of Orleans (docs/adr/0056-orleans-internals.md).</summary>
+/// <summary>What the server assumes of Orleans (docs/dependencies.md).</summary>
 public sealed class OrleansInternalsTests : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();

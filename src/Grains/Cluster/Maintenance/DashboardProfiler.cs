@@ -8,7 +8,7 @@ namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
 /// Makes the Orleans dashboard count a request for the grain of its range, also if it needed no grain call. The
-/// dashboard's profiler is internal (docs/adr/0056-orleans-internals.md).
+/// dashboard's profiler is internal (docs/dependencies.md).
 /// </summary>
 internal static partial class DashboardProfiler
 {
