@@ -2,7 +2,7 @@ namespace GrainDb.Client.Http;
 
 /// <summary>
 /// Says where an increment of a counter may be repeated after an attempt with an unknown outcome. Each region of a
-/// keyspace remembers idempotency keys by itself, so another region would count the increment again (ADR 0097).
+/// keyspace remembers idempotency keys by itself, so another region would count the increment again.
 /// </summary>
 /// <param name="first">The endpoint that got that attempt.</param>
 /// <param name="keyspace">The keyspace of the counter.</param>

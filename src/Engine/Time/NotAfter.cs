@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Time;
 
 /// <summary>
 /// Refuses an attempt of a write whose sender has stopped waiting for it. Such an attempt may have lain in a paused
-/// node or in a proxy, while its repetition succeeded and later writes followed, which it would undo (ADR 0097).
+/// node or in a proxy, while its repetition succeeded and later writes followed, which it would undo.
 /// <para>
 /// Whoever gives the write its timestamp checks it, in the same step, so that no pause can come in between. The lookup
 /// of the idempotency key and of the write's id must come first: a write that has taken effect gets its stored result.

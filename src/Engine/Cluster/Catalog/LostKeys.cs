@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Catalog;
 /// <summary>
 /// A deleted keyspace takes its idempotency keys with it. While they would still be guaranteed, a request that follows
 /// an unanswered attempt may have taken effect, although no range knows its key. It must then neither be carried out
-/// nor be called not applied (ADR 0097).
+/// nor be called not applied.
 /// </summary>
 internal static class LostKeys
 {

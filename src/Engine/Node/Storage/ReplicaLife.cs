@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Life;
 /// idle, repaired when it breaks, and removed in the end. The node does what its life decides, one step at a time. Only
 /// <see cref="Break"/>, <see cref="DiskFailed"/> and <see cref="RanOutOfMemory"/> may be called at any time.
 /// <para>
-/// A replica is opened again when it broke, with its log and its vote: docs/adr/0015-opened-again.md says why that is
+/// A replica is opened again when it broke, with its log and its vote: docs/protocols/replication.md says why that is
 /// safe. If the files of a voter are then found damaged, and a leader asks, its log is put aside, and the leader fills
 /// the replica again. If its promise is lost too, another replica has to take its place. That also holds for an
 /// eventual replica whose files are damaged. One whose directory is missing counts as lost until that comes back.

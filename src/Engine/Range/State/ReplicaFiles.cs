@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// Reads the promise in the files of a closed replica, and puts damaged files aside. See docs/adr/0015-opened-again.md.
+/// Reads the promise in the files of a closed replica, and puts damaged files aside. See docs/protocols/replication.md.
 /// </summary>
 public static class ReplicaFiles
 {
