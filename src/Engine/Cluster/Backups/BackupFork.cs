@@ -5,7 +5,7 @@ namespace GrainDb.Engine.Backups;
 
 /// <summary>
 /// Two clusters that have saved one database side by side, because one was started from a copy of the other's disks
-/// (ADR 0107). Pure.
+/// (docs/protocols/backups.md). Pure.
 /// <para>
 /// Each backup names the one that it <see cref="BackupEntry.Follows"/> in its cluster's catalog. A backup passes over
 /// others also when disks were put back, or when a job failed after its file was complete. But then no later backup

@@ -4,9 +4,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Backups;
 
 /// <summary>
-/// What the schedule has left in the store, and for how long it keeps backups (ADR 0107). The schedule takes the
-/// inventory after each job, and writes it into the catalog before it deletes anything. So whichever node takes the
-/// next one can tell its own deletions from those of others. Pure.
+/// What the schedule has left in the store, and for how long it keeps backups (docs/protocols/backups.md). The schedule
+/// takes the inventory after each job, and writes it into the catalog before it deletes anything. So whichever node
+/// takes the next one can tell its own deletions from those of others. Pure.
 /// </summary>
 /// <param name="Keep">The time by which the schedule has pruned. Nodes may ask for a shorter one.</param>
 /// <param name="UpTo">The moment of the last scheduled backup that had succeeded.</param>

@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Backups;
 
 /// <summary>
-/// Decides when a backup is due, which one it continues, and which ones go (ADR 0076). Pure, and without state of its
-/// own: it gets the jobs of the catalog, and the listing of the store.
+/// Decides when a backup is due, which one it continues, and which ones go (docs/protocols/backups.md). Pure, and
+/// without state of its own: it gets the jobs of the catalog, and the listing of the store.
 /// </summary>
 /// <param name="Every">From the beginning of one backup to that of the next.</param>
 /// <param name="FullEvery">The age at which a chain is no longer continued.</param>

@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Backups;
 
 /// <summary>
-/// Chooses the backup for <c>restore latest</c> (ADR 0083). Pure. A store often has several databases: the lost one,
-/// its ancestors, abandoned attempts to replace it, and the new cluster.
+/// Chooses the backup for <c>restore latest</c> (docs/protocols/backups.md). Pure. A store often has several databases:
+/// the lost one, its ancestors, abandoned attempts to replace it, and the new cluster.
 /// </summary>
 internal static class LatestBackup
 {

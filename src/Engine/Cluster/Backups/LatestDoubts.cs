@@ -5,9 +5,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Backups;
 
 /// <summary>
-/// Refuses the choice of <see cref="LatestBackup"/> where it may be wrong (ADR 0107). A restore of old or foreign data
-/// looks like any other, so nobody would notice. Each refusal names the backups, and a restore by name does not come
-/// here. Pure.
+/// Refuses the choice of <see cref="LatestBackup"/> where it may be wrong (docs/protocols/backups.md). A restore of old
+/// or foreign data looks like any other, so nobody would notice. Each refusal names the backups, and a restore by name
+/// does not come here. Pure.
 /// </summary>
 internal static class LatestDoubts
 {

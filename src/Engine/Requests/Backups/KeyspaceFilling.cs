@@ -13,7 +13,9 @@ using GrainDb.Interfaces.Nodes;
 
 namespace GrainDb.Engine.Backups;
 
-/// <summary>Reserves room for a hidden keyspace, and fills it from its parts in a chain (ADR 0084).</summary>
+/// <summary>
+/// Reserves room for a hidden keyspace, and fills it from its parts in a chain (docs/protocols/backups.md).
+/// </summary>
 internal sealed class KeyspaceFilling(
     KeyspaceTransfer transfer,
     INodes nodes,
