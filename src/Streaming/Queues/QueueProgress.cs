@@ -5,7 +5,7 @@ namespace GrainDb.Providers.Queues;
 
 /// <summary>
 /// Stores how far the subscribers of waiting streams have come, so that the next holder of the queue continues there.
-/// A stream whose rows are deleted soon costs no write (docs/adr/0111-stored-progress.md).
+/// A stream whose rows are deleted soon costs no write (docs/protocols/providers.md).
 /// </summary>
 internal sealed class QueueProgress(HeldQueue queue)
 {
