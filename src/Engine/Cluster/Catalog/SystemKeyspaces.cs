@@ -162,7 +162,7 @@ internal static class SystemKeyspaces
 
     /// <summary>
     /// One range each: then every call of a service is a transaction in one range, in one round of replication, and
-    /// calls that meet at a hot row do not conflict (ADR 0013).
+    /// calls that meet at a hot row do not conflict.
     /// </summary>
     private static KeyspaceDescriptor OfService(string name) =>
         new()
