@@ -75,7 +75,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         {
             var builder = new InProcessTestClusterBuilder((short)region.Count());
             builder.Options.ConfigureFileLogging = false;
-#pragma warning disable ORLEANSEXP003 // The directory that the product uses: see docs/adr/0008-file-membership.md.
+#pragma warning disable ORLEANSEXP003 // The directory that the product uses: see SiloClustering in src/Silo.
             builder.Options.UseDistributedGrainDirectory = true;
 #pragma warning restore ORLEANSEXP003
             nodes.AddRange(region.Select(node => new ClusterNode(node.Name, region.Key, _ports.Take())));

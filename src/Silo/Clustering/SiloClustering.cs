@@ -56,7 +56,7 @@ public static class SiloClustering
         });
         silo.Configure<ClusterMembershipOptions>(options =>
         {
-            // A silo that is silent for 4.5 s is declared dead. Measured in docs/adr/0009-failure-detection.md.
+            // A silo that is silent for 4.5 s is declared dead. See docs/protocols/membership.md.
             options.ProbeTimeout = TimeSpan.FromSeconds(1);
             options.MaxProbeTimeout = TimeSpan.FromSeconds(1.5);
             options.MinProbeTimeout = TimeSpan.FromSeconds(1);

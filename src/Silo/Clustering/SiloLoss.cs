@@ -4,7 +4,7 @@ namespace GrainDb.Silo.Clustering;
 
 /// <summary>
 /// Notes that a silo cannot go on, and why. It replaces Orleans' handler of fatal errors, which aborts the process. The
-/// process builds a new silo instead (docs/adr/0028-comeback.md).
+/// process builds a new silo instead (docs/protocols/membership.md).
 /// </summary>
 internal sealed class SiloLoss : IFatalErrorHandler
 {

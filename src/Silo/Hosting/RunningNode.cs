@@ -11,7 +11,7 @@ using OrleansSilo = Orleans.Runtime.Silo;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// One host of a node, from its start until it stops in order or is given up (docs/adr/0028-comeback.md).
+/// One host of a node, from its start until it stops in order or is given up (docs/protocols/membership.md).
 /// </summary>
 internal sealed class RunningNode(string name, IHost host) : IAsyncDisposable
 {
