@@ -9,9 +9,8 @@ namespace GrainDb.Engine.Ring;
 /// machine, in any order.
 /// <para>
 /// The token of a key is the XxHash3-64 of its bytes. The position of a virtual node is the XxHash3-64 of the UTF-8
-/// bytes of <c>"{node}#{i}"</c>, with i from
-/// 0. A token equal to a position belongs to it. If two positions are equal, the node whose name is first in ordinal
-///    order wins. See docs/adr/0004-hash-function.md.
+/// bytes of <c>"{node}#{i}"</c>, where i begins at 0. A token equal to a position belongs to it. If two positions are
+/// equal, the node whose name is first in ordinal order wins. See docs/protocols/ring.md.
 /// </para>
 /// <para>
 /// Source: Karger et al., "Consistent Hashing and Random Trees" (1997). The walk to distinct nodes is the preference
@@ -21,8 +20,7 @@ namespace GrainDb.Engine.Ring;
 public sealed class HashRing
 {
     /// <summary>
-    /// Virtual nodes of a node with weight 1. A node's share deviates from its weight by about 1/√n, here 2 %. ADR 0004
-    /// has the measurements.
+    /// Virtual nodes of a node with weight 1. A node's share deviates from its weight by about 1/√n, here 2 %.
     /// </summary>
     public const int DefaultVirtualNodesPerUnit = 2048;
 

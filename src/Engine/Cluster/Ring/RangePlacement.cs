@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Ring;
 /// Assigns the ranges of a keyspace to nodes. With a few hundred ranges, the ring alone would distribute them too
 /// unevenly. So the ring gives only the preferences, and quotas the numbers: every node leads its exact share by
 /// weight, rounded down or up. Followers are the next distinct nodes on the ring walk. See
-/// docs/adr/0006-range-placement.md.
+/// docs/protocols/ring.md.
 /// <para>
 /// A primary stays if the quotas allow it, and a ring walk changes only by the nodes that join or leave. So a joining
 /// node takes ranges from the others and moves none between them. A leaving node gives away only its own. Running the

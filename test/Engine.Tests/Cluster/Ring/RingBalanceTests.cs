@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Tests.Ring;
 /// <summary>
 /// How closely shares follow weights. A share of v virtual nodes scatters with a standard deviation of about 1/√v of
 /// itself, so no bound holds for every set of names: these are pinned rings of ordinary names, exact by arcs, and every
-/// one is the same on every machine. What the default was chosen by stands in docs/adr/0004-hash-function.md.
+/// one is the same on every machine. docs/protocols/ring.md gives the reason for the default.
 /// </summary>
 public sealed class RingBalanceTests
 {
