@@ -1,12 +1,12 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Client.Core.Leasing;
+using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Values;
 using GrainDb.Client.Http;
 using GrainDb.Client.Leasing;
 using GrainDb.Client.Wire;
-using GrainDb.Shared;
-using GrainDb.Shared.Leasing;
-using GrainDb.Shared.Values;
 
 namespace GrainDb.Client;
 

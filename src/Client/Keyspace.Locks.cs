@@ -1,7 +1,7 @@
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Client.Http;
 using GrainDb.Client.Leasing;
 using GrainDb.Client.Wire;
-using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Client;
 

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
-using GrainDb.Shared;
 
 namespace GrainDb.Client;
 

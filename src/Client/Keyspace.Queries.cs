@@ -1,7 +1,7 @@
 using System.Linq.Expressions;
+using GrainDb.Client.Core.Queries;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
-using GrainDb.Shared.Queries;
 
 namespace GrainDb.Client;
 

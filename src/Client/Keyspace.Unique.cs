@@ -1,6 +1,6 @@
+using GrainDb.Client.Core.Unique;
 using GrainDb.Client.Http;
 using GrainDb.Client.Unique;
-using GrainDb.Shared.Unique;
 
 namespace GrainDb.Client;
 

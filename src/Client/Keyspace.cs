@@ -1,10 +1,10 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Client.Http;
 using GrainDb.Client.Watching;
 using GrainDb.Client.Wire;
-using GrainDb.Shared;
-using GrainDb.Shared.Unique;
 using GrainDb.Updates;
 
 namespace GrainDb.Client;

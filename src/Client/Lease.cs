@@ -1,4 +1,4 @@
-using GrainDb.Shared.Leasing;
+using GrainDb.Client.Core.Leasing;
 
 namespace GrainDb.Client;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Client.Http;
-using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Client;
 

@@ -1,5 +1,5 @@
 using System.Linq.Expressions;
-using GrainDb.Shared.Queries;
+using GrainDb.Client.Core.Queries;
 
 namespace GrainDb.Client;
 

@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Client.Core.Values;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
-using GrainDb.Shared.Values;
 
 namespace GrainDb.Client;
 

@@ -1,10 +1,10 @@
 using System.Buffers.Text;
 using System.Collections.Concurrent;
+using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Client.Http;
 using GrainDb.Client.Unique;
 using GrainDb.Client.Wire;
-using GrainDb.Shared;
-using GrainDb.Shared.Unique;
 
 namespace GrainDb.Client;
 

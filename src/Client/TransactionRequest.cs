@@ -1,10 +1,10 @@
 using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Client.Http;
 using GrainDb.Client.Unique;
 using GrainDb.Client.Wire;
-using GrainDb.Shared.Unique;
 
 namespace GrainDb.Client;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using GrainDb.Shared.Values;
+using GrainDb.Client.Core.Values;
 
 namespace GrainDb.Client;
 

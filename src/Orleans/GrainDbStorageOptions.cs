@@ -1,6 +1,6 @@
+using GrainDb.Client.Core.Unique;
 using GrainDb.Providers.Rows;
 using GrainDb.Providers.Storage;
-using GrainDb.Shared.Unique;
 using Orleans.Storage;
 
 namespace GrainDb.Providers;

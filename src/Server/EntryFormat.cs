@@ -1,10 +1,9 @@
 using System.Text.Json;
+using GrainDb.Client.Core.Queries;
+using GrainDb.Client.Core.Values;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Values;
-using GrainDb.Shared;
-using GrainDb.Shared.Queries;
-using GrainDb.Shared.Values;
 
 namespace GrainDb.Server;
 

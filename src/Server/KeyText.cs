@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Unicode;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Shared;
 
 namespace GrainDb.Server;
 

@@ -1,7 +1,7 @@
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Shared;
 
 namespace GrainDb.Server;
 

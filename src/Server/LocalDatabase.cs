@@ -1,14 +1,14 @@
 using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Api.Keyspaces;
+using GrainDb.Client.Core.Leasing;
+using GrainDb.Client.Core.Queries;
+using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Values;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Server.Leasing;
-using GrainDb.Shared;
-using GrainDb.Shared.Leasing;
-using GrainDb.Shared.Queries;
-using GrainDb.Shared.Values;
 
 namespace GrainDb.Server;
 

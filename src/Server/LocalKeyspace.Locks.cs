@@ -1,5 +1,5 @@
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Server.Leasing;
-using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Server;
 

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Api.Keys;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Shared;
 
 namespace GrainDb.Server;
 

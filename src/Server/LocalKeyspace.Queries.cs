@@ -1,6 +1,6 @@
 using System.Linq.Expressions;
+using GrainDb.Client.Core.Queries;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Shared.Queries;
 
 namespace GrainDb.Server;
 

@@ -1,8 +1,8 @@
+using GrainDb.Client.Core.Unique;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Server.Unique;
-using GrainDb.Shared.Unique;
 
 namespace GrainDb.Server;
 

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
+using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Server.Unique;
-using GrainDb.Shared;
-using GrainDb.Shared.Unique;
 using GrainDb.Updates;
 
 namespace GrainDb.Server;

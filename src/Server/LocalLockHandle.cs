@@ -1,6 +1,6 @@
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Server;
 

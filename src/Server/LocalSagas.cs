@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Client.Core.Values;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
-using GrainDb.Shared.Values;
 
 namespace GrainDb.Server;
 

@@ -1,10 +1,10 @@
 using System.Text;
+using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Server.Unique;
-using GrainDb.Shared;
-using GrainDb.Shared.Unique;
 
 namespace GrainDb.Server;
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using GrainDb.Client.Core;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
@@ -8,7 +9,6 @@ using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Shared;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 

@@ -1,9 +1,9 @@
 using GrainDb.Api.Keys;
 using GrainDb.Api.Queries;
+using GrainDb.Client.Core.Queries;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
-using GrainDb.Shared.Queries;
 
 namespace GrainDb.Server;
 

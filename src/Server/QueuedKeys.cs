@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using GrainDb.Shared;
+using GrainDb.Client.Core.Transactions;
 
 namespace GrainDb.Server;
 

@@ -55,7 +55,7 @@ internal static class RepeatedTransaction
 
             if (
                 failure is { Outcome: Outcome.NotApplied, Retryable: false, Code: not ErrorCode.UntimelyAttempt }
-                || !await budget.TryPauseAsync(Shared.Backoff.After(round), cancellationToken)
+                || !await budget.TryPauseAsync(Client.Core.Backoff.After(round), cancellationToken)
             )
                 return unknown ?? result;
         }

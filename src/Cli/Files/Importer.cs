@@ -1,6 +1,6 @@
 using GrainDb.Cli.Data;
 using GrainDb.Client;
-using GrainDb.Shared;
+using GrainDb.Client.Core.Transactions;
 
 namespace GrainDb.Cli.Files;
 

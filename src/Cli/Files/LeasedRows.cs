@@ -4,8 +4,8 @@ using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Http;
-using GrainDb.Shared;
 
 namespace GrainDb.Cli.Files;
 

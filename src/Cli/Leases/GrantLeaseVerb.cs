@@ -1,8 +1,8 @@
 using System.CommandLine;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Running;
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Client.Leasing;
-using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Cli.Leases;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Running;
-using GrainDb.Shared.Queries;
+using GrainDb.Client.Core.Queries;
 
 namespace GrainDb.Cli.Queries;
 

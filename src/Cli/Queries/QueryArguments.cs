@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using GrainDb.Cli.Running;
-using GrainDb.Shared.Queries;
+using GrainDb.Client.Core.Queries;
 
 namespace GrainDb.Cli.Queries;
 

@@ -5,8 +5,8 @@ using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Core.Queries;
 using GrainDb.Engine.Filters;
-using GrainDb.Shared.Queries;
 
 namespace GrainDb.Cli.Queries;
 

@@ -1,5 +1,5 @@
+using GrainDb.Client.Core;
 using GrainDb.Client.Http;
-using GrainDb.Shared;
 using Microsoft.Extensions.Caching.Distributed;
 
 namespace GrainDb.Client.Caching;

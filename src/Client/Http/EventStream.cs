@@ -1,4 +1,4 @@
-using GrainDb.Shared;
+using GrainDb.Client.Core;
 
 namespace GrainDb.Client.Http;
 

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Wire;
-using GrainDb.Shared;
 
 namespace GrainDb.Client.Http;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using GrainDb.Shared;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Shared.Admission;
 
 namespace GrainDb.Client.Http;

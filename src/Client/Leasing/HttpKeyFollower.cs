@@ -1,6 +1,6 @@
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
-using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Client.Leasing;
 

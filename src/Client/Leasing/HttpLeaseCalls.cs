@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Client.Http;
-using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Client.Leasing;
 

@@ -1,7 +1,7 @@
+using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
-using GrainDb.Shared;
-using GrainDb.Shared.Unique;
 
 namespace GrainDb.Client.Unique;
 

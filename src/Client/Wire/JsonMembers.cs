@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using GrainDb.Shared.Values;
+using GrainDb.Client.Core.Values;
 
 namespace GrainDb.Client.Wire;
 

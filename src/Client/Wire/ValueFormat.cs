@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using GrainDb.Shared.Queries;
-using GrainDb.Shared.Values;
+using GrainDb.Client.Core.Queries;
+using GrainDb.Client.Core.Values;
 
 namespace GrainDb.Client.Wire;
 

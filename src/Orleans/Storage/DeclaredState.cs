@@ -1,5 +1,5 @@
 using System.Reflection;
-using GrainDb.Shared.Values;
+using GrainDb.Client.Core.Values;
 using Orleans.Providers;
 
 namespace GrainDb.Providers.Storage;

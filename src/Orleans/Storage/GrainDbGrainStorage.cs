@@ -1,5 +1,5 @@
+using GrainDb.Client.Core.Unique;
 using GrainDb.Providers.Rows;
-using GrainDb.Shared.Unique;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization.Serializers;

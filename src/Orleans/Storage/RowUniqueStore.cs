@@ -1,8 +1,9 @@
 using System.Text;
 using GrainDb.Client;
+using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Providers.Rows;
 using GrainDb.Shared;
-using GrainDb.Shared.Unique;
 
 namespace GrainDb.Providers.Storage;
 

@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Text.Json;
-using GrainDb.Shared.Queries;
+using GrainDb.Client.Core.Queries;
 using Microsoft.Extensions.Options;
 
 namespace GrainDb.Providers.Storage;

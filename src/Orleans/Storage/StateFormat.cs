@@ -1,9 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Compression;
 using GrainDb.Client;
+using GrainDb.Client.Core.Queries;
 using GrainDb.Providers.Rows;
 using GrainDb.Shared;
-using GrainDb.Shared.Queries;
 using Orleans.Storage;
 
 namespace GrainDb.Providers.Storage;

@@ -1,6 +1,6 @@
 using System.Text;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Providers.Rows;
-using GrainDb.Shared.Unique;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 

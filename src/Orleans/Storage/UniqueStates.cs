@@ -1,6 +1,6 @@
 using System.Text;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Providers.Rows;
-using GrainDb.Shared.Unique;
 
 namespace GrainDb.Providers.Storage;
 

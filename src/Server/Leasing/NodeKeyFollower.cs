@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Server.Leasing;
 

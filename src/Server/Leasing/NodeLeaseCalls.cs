@@ -1,7 +1,7 @@
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Leases;
-using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Server.Leasing;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
+using GrainDb.Client.Core.Values;
 using GrainDb.Engine.Sagas;
-using GrainDb.Shared.Values;
 
 namespace GrainDb.Server.Steps;
 

@@ -1,9 +1,9 @@
+using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Interfaces.Values;
-using GrainDb.Shared;
-using GrainDb.Shared.Unique;
 
 namespace GrainDb.Server.Unique;
 

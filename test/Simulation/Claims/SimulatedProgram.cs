@@ -1,8 +1,8 @@
 using System.Text;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Shared;
 using GrainDb.Simulation.Clients;
 using GrainDb.Simulation.Hosting;
 

@@ -1,8 +1,6 @@
-extern alias client;
-
 using System.Net;
 using System.Net.Sockets;
-using client::GrainDb.Shared;
+using GrainDb.Shared;
 
 namespace GrainDb.Client.Tests;
 

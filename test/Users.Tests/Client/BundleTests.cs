@@ -1,8 +1,6 @@
-extern alias client;
-
 using System.Net;
-using client::GrainDb.Shared.Bundles;
 using GrainDb.Client.Http;
+using GrainDb.Shared.Bundles;
 
 namespace GrainDb.Client.Tests;
 

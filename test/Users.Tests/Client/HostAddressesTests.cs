@@ -1,9 +1,7 @@
-extern alias client;
-
 using System.Net;
 using System.Net.Sockets;
-using client::GrainDb.Shared;
 using GrainDb.Client.Http;
+using GrainDb.Shared;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;

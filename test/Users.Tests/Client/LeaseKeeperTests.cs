@@ -1,7 +1,5 @@
-extern alias client;
-
 using System.Threading.Channels;
-using client::GrainDb.Shared.Leasing;
+using GrainDb.Client.Core.Leasing;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;

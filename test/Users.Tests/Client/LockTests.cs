@@ -1,9 +1,7 @@
-extern alias client;
-
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
-using client::GrainDb.Shared.Leasing;
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Client.Http;
 using GrainDb.Client.Leasing;
 

@@ -1,10 +1,8 @@
-extern alias client;
-
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using client::GrainDb.Shared;
 using GrainDb.Client.Http;
+using GrainDb.Shared;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Time.Testing;

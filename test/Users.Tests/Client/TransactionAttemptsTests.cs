@@ -1,6 +1,4 @@
-extern alias client;
-
-using client::GrainDb.Shared;
+using GrainDb.Client.Core.Transactions;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;

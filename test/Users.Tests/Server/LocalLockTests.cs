@@ -1,11 +1,9 @@
-extern alias server;
-
+using GrainDb.Client.Core.Leasing;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Server.Leasing;
 using Microsoft.Extensions.DependencyInjection;
-using server::GrainDb.Shared.Leasing;
 
 namespace GrainDb.Server.Tests;
 

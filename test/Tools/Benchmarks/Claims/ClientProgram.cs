@@ -1,5 +1,5 @@
 using GrainDb.Client;
-using GrainDb.Shared;
+using GrainDb.Client.Core;
 using GrainDb.Simulation.Claims;
 
 namespace GrainDb.Benchmarks.Claims;

@@ -1,7 +1,7 @@
+using GrainDb.Client.Core;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Server;
-using GrainDb.Shared;
 using GrainDb.Simulation.Claims;
 using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
 

@@ -1,5 +1,3 @@
-extern alias client;
-
 using GrainDb.Client;
 using GrainDb.Client.Http;
 using GrainDb.Client.Tests;
@@ -56,7 +54,7 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
     [Fact]
     public async Task Without_the_check_of_the_reservation_the_overtaken_writer_makes_a_duplicate()
     {
-        client::GrainDb.Shared.Unique.UniqueFaults.ReservationUnchecked = true;
+        GrainDb.Client.Core.Unique.UniqueFaults.ReservationUnchecked = true;
 
         Assert.Equal((null, "late:ada rival:ada"), (await OvertakenAsync(), await ListAsync()));
     }

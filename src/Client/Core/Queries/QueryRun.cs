@@ -1,0 +1,254 @@
+using System.Linq.Expressions;
+using System.Runtime.CompilerServices;
+
+namespace GrainDb.Client.Core.Queries;
+
+/// <summary>
+/// A query and the reading of its pages, for the client, the silo, grain states and the command line.
+/// </summary>
+/// <param name="text">What it asks.</param>
+/// <param name="shape">Of the values; null if they are not typed JSON.</param>
+/// <param name="read">Asks the database for one page.</param>
+internal sealed class QueryRun<TItem>(
+    QueryText text,
+    ValueShape? shape,
+    Func<QueryText, CancellationToken, Task<FoundPage<TItem>>> read
+) : IAsyncEnumerable<TItem>
+{
+    private const int PageSize = 1000;
+
+    public QueryRun<TItem> Where(LambdaExpression condition) =>
+        new(
+            text.And(QueryTranslator.ToCondition(condition, shape)) with
+            {
+                WhereLambdas = [.. text.WhereLambdas, condition],
+            },
+            shape,
+            read
+        );
+
+    public QueryRun<TItem> OrderBy(LambdaExpression member, bool isDescending) =>
+        Order(text with { Order = [], OrderLambdas = [] }, member, isDescending);
+
+    public QueryRun<TItem> ThenBy(LambdaExpression member, bool isDescending) =>
+        text.Order is []
+            ? throw new InvalidOperationException("ThenBy needs OrderBy or OrderByDescending before it.")
+            : Order(text, member, isDescending);
+
+    public QueryRun<TItem> WithoutSnapshot() => new(text with { LeavesSnapshot = true }, shape, read);
+
+    /// <summary>
+    /// The database ends a page early when it has examined many keys, so this can take several. They always share a
+    /// snapshot, or a key that moves meanwhile could be listed twice.
+    /// </summary>
+    public async Task<FoundPage<TItem>> PageAsync(int limit, string? cursor, CancellationToken cancellationToken)
+    {
+        var (items, examined) = (new List<TItem>(), 0L);
+        var next = text with { Cursor = cursor is "" ? null : cursor };
+        while (true)
+        {
+            var page = await ReadAsync(next with { Limit = limit - items.Count }, cancellationToken);
+            items.AddRange(page.Items);
+            examined += page.Examined;
+            if (page.Cursor is null || items.Count >= limit)
+                return page with { Items = items, Examined = examined };
+            next = next with { Cursor = page.Cursor, LeavesSnapshot = false };
+        }
+    }
+
+    /// <summary>
+    /// An order would only cost time, or need an index. Without a shape the reader may drop rows of a page, so pages of
+    /// one row could be countless.
+    /// </summary>
+    public ValueTask<bool> AnyAsync(CancellationToken cancellationToken) =>
+        AsyncEnumerable.AnyAsync(
+            new QueryRun<TItem>(text with { Order = [], Limit = shape is null ? PageSize : 1 }, shape, read),
+            cancellationToken
+        );
+
+    /// <summary>The least or the greatest value of a member. It is read from the first match of that order.</summary>
+    public async Task<TMember> ExtremeAsync<TMember>(
+        LambdaExpression member,
+        bool isMax,
+        Func<TItem, object?> valueOf,
+        CancellationToken cancellationToken
+    )
+    {
+        var found = new List<TMember>();
+        foreach (var kind in Extremes.KindsOf(StoredPlaces.KeyOf(member, shape)))
+        {
+            var ordered = new QueryRun<TItem>(text.And(kind), shape, read).OrderBy(member, isDescending: isMax);
+            if (await ordered.FirstOrDefaultAsync(cancellationToken) is { } item)
+                found.Add(Extremes.Read<TMember>(member, valueOf(item)));
+        }
+
+        return Extremes.Choose(found, isMax, member);
+    }
+
+    /// <summary>One query gives both the sum and the count, so they are of one snapshot.</summary>
+    public async Task<decimal?> AverageAsync(LambdaExpression number, CancellationToken cancellationToken)
+    {
+        var isNotNull = StoredPlaces.SumOf(number, shape, out var replacesNull);
+        isNotNull["ne"] = null;
+        var asked = replacesNull ? Summing(number) : Summing(number).And(isNotNull);
+        var groups = await AddPagesAsync(asked, cancellationToken);
+        return groups.Sum(group => group.Count) is > 0 and var count ? SumOf(groups, number) / count : null;
+    }
+
+    public async Task<TItem?> FirstOrDefaultAsync(CancellationToken cancellationToken) =>
+        (await PageAsync(limit: 1, cursor: null, cancellationToken)).Items is [var first] ? first : default;
+
+    public async Task<long> CountAsync(CancellationToken cancellationToken)
+    {
+        var count = 0L;
+        await foreach (var page in ReadPagesAsync(text with { CountOnly = true }, cancellationToken))
+            count += page.Count;
+        return count;
+    }
+
+    public async Task<decimal> SumAsync(LambdaExpression number, CancellationToken cancellationToken) =>
+        SumOf(await AddPagesAsync(Summing(number), cancellationToken), number);
+
+    public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(
+        LambdaExpression key,
+        CancellationToken cancellationToken
+    ) => GroupAsync<TKey, long>(text, key, groups => groups.Sum(group => group.Count), cancellationToken);
+
+    public Task<IReadOnlyDictionary<TKey, decimal>> SumByAsync<TKey>(
+        LambdaExpression key,
+        LambdaExpression number,
+        CancellationToken cancellationToken
+    ) => GroupAsync<TKey, decimal>(Summing(number), key, groups => SumOf(groups, number), cancellationToken);
+
+    /// <summary>The groups of all pages.</summary>
+    /// <exception cref="OverflowException">A sum is too large for a decimal.</exception>
+    public async Task<IReadOnlyCollection<FoundGroup>> AddPagesAsync(
+        QueryText asked,
+        CancellationToken cancellationToken
+    )
+    {
+        var groups = new Dictionary<string, FoundGroup>(StringComparer.Ordinal);
+        await foreach (var page in ReadPagesAsync(asked with { CountOnly = true }, cancellationToken))
+        {
+            foreach (var more in page.Groups)
+                groups[more.Value] = groups.TryGetValue(more.Value, out var known)
+                    ? new(more.Value, known.Count + more.Count, known.Sum + more.Sum, known.Skipped + more.Skipped)
+                    : more;
+        }
+
+        return groups.Values;
+    }
+
+    public async IAsyncEnumerator<TItem> GetAsyncEnumerator(CancellationToken cancellationToken = default)
+    {
+        await foreach (var page in ReadPagesAsync(text, cancellationToken))
+        {
+            foreach (var item in page.Items)
+                yield return item;
+        }
+    }
+
+    private static decimal SumOf(IEnumerable<FoundGroup> groups, LambdaExpression number) =>
+        groups.Sum(group =>
+            group.Skipped == 0
+                ? group.Sum
+                : throw Expressions.Refuse(
+                    number.Body,
+                    "a match has NaN, a text or a number that no decimal holds; leave it out with Where, or add in C#"
+                )
+        );
+
+    private static TKey KeyOf<TKey>(FoundGroup group, StoredPlace place, object? fallback, LambdaExpression key) =>
+        place.Scalars.Read(group.Value) switch
+        {
+            TKey read => read,
+            _ when group.Value != "null" => throw Expressions.Refuse(
+                key.Body,
+                "a match has a value there that cannot be read as this type; leave it out with Where"
+            ),
+            _ when fallback is TKey given => given,
+            _ when default(TKey) is null => default!,
+            _ => throw Expressions.Refuse(
+                key.Body,
+                $"it is null for a match; cast it to {typeof(TKey).Name}? and add ?? with a key for null, "
+                    + "or leave that match out with Where"
+            ),
+        };
+
+    private QueryRun<TItem> Order(QueryText before, LambdaExpression member, bool isDescending) =>
+        new(
+            before.ThenBy(OrderFields.Of(StoredPlaces.KeyOf(member, shape)), isDescending) with
+            {
+                OrderLambdas = [.. before.OrderLambdas, member],
+            },
+            shape,
+            read
+        );
+
+    private QueryText Summing(LambdaExpression number) =>
+        text with
+        {
+            Sum = StoredPlaces.SumOf(number, shape, out _).ToJsonString(),
+        };
+
+    /// <summary>Two stored values can be read as one key.</summary>
+    private async Task<IReadOnlyDictionary<TKey, TFigure>> GroupAsync<TKey, TFigure>(
+        QueryText asked,
+        LambdaExpression key,
+        Func<IEnumerable<FoundGroup>, TFigure> add,
+        CancellationToken cancellationToken
+    )
+    {
+        var (place, fallback) = StoredPlaces.GroupOf(key, shape);
+        if (
+            !typeof(TKey).IsAssignableFrom(place.Shape.Plain)
+            || (place.Shape is PartShape && place.Reading != StoredPlace.Counted)
+        )
+            throw Expressions.Refuse(key.Body, "group by a member of your own class, without a conversion");
+        var groups = await AddPagesAsync(asked with { GroupBy = place.ToField().ToJsonString() }, cancellationToken);
+        return new GroupTable<TKey, TFigure>(
+            groups
+                .GroupBy(group => KeyOf<TKey>(group, place, fallback, key))
+                .Select(alike => KeyValuePair.Create(alike.Key, add(alike)))
+        );
+    }
+
+    /// <summary>Every page must be read through this, because <see cref="QueryText.Where"/> is not complete.</summary>
+    private Task<FoundPage<TItem>> ReadAsync(QueryText asked, CancellationToken cancellationToken) =>
+        TypedPages.ReadAsync(asked, shape, read, cancellationToken);
+
+    private async IAsyncEnumerable<FoundPage<TItem>> ReadPagesAsync(
+        QueryText next,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        do
+        {
+            var page = await ReadAsync(
+                next with
+                {
+                    Limit = Math.Min(next.Limit ?? PageSize, PageSize),
+                },
+                cancellationToken
+            );
+            yield return page;
+            next = next with { Cursor = page.Cursor, LeavesSnapshot = false };
+        } while (next.Cursor is not null);
+    }
+}
+
+/// <summary>A page of a query. It has a count only if the query counts.</summary>
+internal sealed record FoundPage<TItem>(IReadOnlyList<TItem> Items, long Count, string? Cursor, string ReadTimestamp)
+{
+    public string? Index { get; init; }
+
+    public long Examined { get; init; }
+
+    public long PassedOver { get; init; }
+
+    /// <summary>A sum without groups is in the group of null.</summary>
+    public IReadOnlyList<FoundGroup> Groups { get; init; } = [];
+}
+
+/// <summary>The matches with one value, which is JSON.</summary>
+internal sealed record FoundGroup(string Value, long Count, decimal Sum, long Skipped);

@@ -1,0 +1,30 @@
+using GrainDb.Client.Core.Transactions;
+
+namespace GrainDb.Client.Core.Unique;
+
+/// <summary>
+/// What one call under a unique rule needs of the database: over HTTP, in a silo, or as a provider's rows. It has the
+/// cancellation token of that call, and its failures are the exceptions of that caller.
+/// </summary>
+internal interface IUniqueStore
+{
+    /// <summary>Starts the time limit for the rounds of one write.</summary>
+    KeyUpdate BeginRounds();
+
+    /// <summary>Reads 1 to 1 000 keys at their leaders. Returns a row for each, or null, in their order.</summary>
+    Task<IReadOnlyList<RawRow?>> ReadAsync(IReadOnlyList<RawKey> keys);
+
+    IAsyncEnumerable<RawKey> ScanKeysAsync(RawKey prefix);
+
+    /// <summary>Commits a plan without other writes. False if a check failed, so that nothing is written.</summary>
+    Task<bool> TryCommitAsync(UniquePlan plan);
+
+    /// <summary>The error code of a failure of the database; null for another exception.</summary>
+    string? CodeOf(Exception exception);
+
+    /// <summary>A failure of the database without any effect.</summary>
+    Exception Refusal(string code, string detail, RawKey key);
+
+    /// <summary>The caller's class named <c>DuplicateValueException</c>.</summary>
+    Exception Duplicate(UniqueRule rule, RawKey owner, string message);
+}

@@ -1,0 +1,76 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using GrainDb.Shared;
+
+namespace GrainDb.Client.Core.Values;
+
+/// <summary>Reads and writes typed values as JSON, and refuses those that would not come back.</summary>
+internal static class ValueJson
+{
+    public const string NeedsReflection =
+        "JSON by reflection does not work in trimmed and native programs. Use the overload that takes a JsonTypeInfo.";
+
+    /// <summary>Describes a type for the overloads that take no <see cref="JsonTypeInfo"/>.</summary>
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    public static JsonTypeInfo<T> Reflect<T>() => (JsonTypeInfo<T>)ReflectedTypes.Options.GetTypeInfo(typeof(T));
+
+    /// <summary>Reads a stored value. One that came from a file can have a byte-order mark.</summary>
+    public static T Read<T>(ReadOnlySpan<byte> stored, JsonTypeInfo<T> type) =>
+        JsonSerializer.Deserialize(JsonEncoding.ToUtf8(stored), type)!;
+
+    /// <exception cref="NotSupportedException">The value would lose members, or could not be read.</exception>
+    public static byte[] Write<T>(T value, JsonTypeInfo<T> type)
+    {
+        var json = JsonSerializer.SerializeToUtf8Bytes(value, type);
+        if (type.Options.TypeInfoResolver is IReflected reflected)
+            reflected.ReadBack(json, typeof(T));
+        else if (json.AsSpan().IndexOf("{}"u8) >= 0)
+            EmptyTuples.Refuse(value, type);
+        return json;
+    }
+
+    /// <summary>Writes a value that is part of a larger document, in that document's layout.</summary>
+    /// <exception cref="NotSupportedException">The value would lose members, or could not be read.</exception>
+    public static void Write<T>(Utf8JsonWriter json, T value, JsonTypeInfo<T> type)
+    {
+        using var document = JsonDocument.Parse(Write(value, type), new() { MaxDepth = type.Options.MaxDepth });
+        document.WriteTo(json);
+    }
+
+    /// <summary>The same refusal, with the key of the value.</summary>
+    public static NotSupportedException CannotStore(string key, NotSupportedException refusal) =>
+        new($"The value of {key} cannot be stored: {refusal.Message}", refusal);
+
+    /// <summary>The same refusal, with the key of the value.</summary>
+    public static NotSupportedException CannotRead(string key, Type type, NotSupportedException refusal) =>
+        new($"The value of {key} cannot be read as {NameOf(type)}: {refusal.Message}", refusal);
+
+    /// <summary>The message for a stored value that does not fit the type of its keyspace.</summary>
+    public static string HasOtherType(string key, Type type, JsonException cause) =>
+        $"The value of {key} has another type than {NameOf(type)}: {cause.Message}";
+
+    /// <summary>The exception of released methods for such a value. Programs catch it by its type.</summary>
+    public static JsonException AsReleased(FormatException exception)
+    {
+        var cause = (JsonException)exception.InnerException!;
+        return new(exception.Message, cause.Path, cause.LineNumber, cause.BytePositionInLine, cause);
+    }
+
+    /// <summary>The name of a type for a message, such as <c>List&lt;Order&gt;</c>.</summary>
+    public static string NameOf(Type type) =>
+        type.IsConstructedGenericType
+            ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GenericTypeArguments.Select(NameOf))}>"
+            : type.Name;
+
+    /// <summary>Lets trimming remove the code that uses reflection from programs that do not ask for it.</summary>
+    internal interface IReflected
+    {
+        /// <exception cref="NotSupportedException">A read would fail, or miss a part of the value.</exception>
+        void ReadBack(ReadOnlySpan<byte> json, Type type);
+
+        /// <summary>Describes the members or elements of a type, without our converters.</summary>
+        JsonTypeInfo Describe(Type type, JsonSerializerOptions options);
+    }
+}
