@@ -103,7 +103,7 @@ say "building"
 build() { dotnet "$@" --nologo -v quiet >"$scratch/build" 2>&1 || { cat "$scratch/build"; fail "the build failed"; }; }
 build build "$repository/test/Tools/LoadTool" -c "${CONFIGURATION:-Release}"
 if [ -z "${BINARY:-}" ]; then
-    # With native code, or most of the time goes to compiling it. The lock files are those of the portable build.
+    # With native code, or most of the time goes to compiling it. The lock file is that of the portable build.
     build publish "$repository/src/Silo" -c Release -r "$runtime" --self-contained \
         -p:PublishReadyToRun=true -p:NuGetLockFilePath=obj/native.lock.json
 fi
