@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Catalog;
 
 /// <summary>
 /// The row with the <see cref="NodeRow.RecordFormat"/> that the cluster uses. It never goes down, and a node of a lower
-/// format cannot read a catalog that has it. So that node cannot join. See docs/adr/0061-one-release-apart.md.
+/// format cannot read a catalog that has it. So that node cannot join. See docs/formats/range-records.md.
 /// </summary>
 /// <param name="RecordFormat">The format.</param>
 internal sealed record ClusterFormat(int RecordFormat)
