@@ -7,9 +7,9 @@ namespace GrainDb.Client.Http;
 
 /// <summary>
 /// Replaces each endpoint that has a host name by one endpoint for each address of that name
-/// (<see cref="GrainDbClientOptions.ResolveEndpoints"/>, ADR 0102). It looks the names up in the background, and only
-/// while the client is in use. A name without known addresses stays an endpoint itself, so its calls report why the
-/// lookup fails. Thread-safe.
+/// (<see cref="GrainDbClientOptions.ResolveEndpoints"/>, docs/protocols/clients.md). It looks the names up in the
+/// background, and only while the client is in use. A name without known addresses stays an endpoint itself, so its
+/// calls report why the lookup fails. Thread-safe.
 /// </summary>
 internal sealed class EndpointResolver
 {

@@ -14,7 +14,7 @@ namespace GrainDb.Silo.Hosting;
 /// <summary>
 /// On Linux, lets the thread that receives data from a socket process it, instead of a thread of the pool. One thread
 /// then handles a whole read of a key in memory, which takes a quarter less processor time where nodes and clients
-/// share processors (docs/adr/0017-threads.md).
+/// share processors (docs/protocols/threads.md).
 /// <para>
 /// Such a thread must never wait or compute for long, because it serves many sockets. Libraries do wait after a read.
 /// So only two kinds of connection complete inline: those of the API, where <c>SocketThreadMiddleware</c> moves all
