@@ -10,7 +10,7 @@ public sealed partial class Keyspace<T>
     /// <summary>Begins a query. It sees only the values that are JSON.</summary>
     /// <param name="prefix">Only keys that begin with this; by default all.</param>
     public Query<T> Query(Key prefix = default) =>
-        new(new(new(prefix.Bytes, Suffix: ""), Format.Shape, ReadMatchesAsync));
+        new(new(new(prefix.Bytes, Suffix: ""), Format.Shape, ReadMatchesAsync, new(ListMatchesAsync, GetMatchAsync)));
 
     /// <summary>Creates an index unless it exists, and waits until it is built, however long that takes.</summary>
     /// <param name="name">1 to 64 of <c>a-z 0-9 - _ .</c>, beginning with a letter.</param>
@@ -108,11 +108,30 @@ public sealed partial class Keyspace<T>
             .Named("query", Name)
             .ScanningFrom(LeaderOfRead(prefix));
 
-    private async Task<FoundPage<Entry<T>>> ReadMatchesAsync(QueryText text, CancellationToken cancellationToken)
+    private Task<FoundPage<Entry<T>>> ReadMatchesAsync(QueryText text, CancellationToken cancellationToken) =>
+        RewritingRefusalAsync(text, QueryAsync(text.ToBody(), new(text.Prefix), cancellationToken));
+
+    private Task<FoundPage<ReadOnlyMemory<byte>>> ListMatchesAsync(QueryText text, CancellationToken cancellationToken)
+    {
+        return RewritingRefusalAsync(text, ListAsync());
+
+        async Task<FoundPage<ReadOnlyMemory<byte>>> ListAsync()
+        {
+            var call = QueryCall(text.ToBody(), new(text.Prefix)).AcceptingRows();
+            var answer = await _transport.SendAsync(call, cancellationToken);
+            var page = answer.Read(WireJson.Default.QueryPage);
+            return ToFoundPage(page, answer.ReadKeys(page.Items ?? []).Select(key => key.Bytes).ToList());
+        }
+    }
+
+    private Task<Entry<T>?> GetMatchAsync(ReadOnlyMemory<byte> key, string asOf, CancellationToken cancellationToken) =>
+        GetAsync(new(key), $"asOf={asOf}", cancellationToken);
+
+    private async Task<FoundPage<TItem>> RewritingRefusalAsync<TItem>(QueryText text, Task<FoundPage<TItem>> reading)
     {
         try
         {
-            return await QueryAsync(text.ToBody(), new(text.Prefix), cancellationToken);
+            return await reading;
         }
         catch (GrainDbException refusal)
             when (RefusalText.Rewrite(refusal.Code, refusal.Detail, text, Format.Shape) is { } detail)

@@ -1,6 +1,7 @@
 using System.Linq.Expressions;
 using GrainDb.Client.Core.Queries;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Server;
 
@@ -9,7 +10,14 @@ public sealed partial class LocalKeyspace<T>
     /// <summary>Begins a query. It sees only the values that are JSON, and every acknowledged write.</summary>
     /// <param name="prefix">Only keys that begin with this; by default all.</param>
     public LocalQuery<T> Query(string prefix = "") =>
-        new(new(new(KeyText.Encode(prefix), Suffix: ""), Format.Shape, ReadMatchesAsync));
+        new(
+            new(
+                new(KeyText.Encode(prefix), Suffix: ""),
+                Format.Shape,
+                (text, token) => ReadMatchesAsync(text, Format.Read, token),
+                new((text, token) => ReadMatchesAsync(text, row => row.Key, token), GetMatchAsync)
+            )
+        );
 
     /// <summary>Creates an index unless it exists, and waits until it is built, however long that takes.</summary>
     /// <param name="name">1 to 64 of <c>a-z 0-9 - _ .</c>, beginning with a letter.</param>
@@ -35,11 +43,25 @@ public sealed partial class LocalKeyspace<T>
     public Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>
         _node.Queries.DeleteIndexAsync(Name, name, cancellationToken);
 
-    private async Task<FoundPage<LocalEntry<T>>> ReadMatchesAsync(QueryText text, CancellationToken cancellationToken)
+    private async Task<LocalEntry<T>?> GetMatchAsync(
+        ReadOnlyMemory<byte> key,
+        string asOf,
+        CancellationToken cancellationToken
+    ) =>
+        Format.Read(
+            KeyText.Decode(key),
+            await _node.ReadAsync(Name, key.ToArray(), new(Convert.ToUInt64(asOf, 16)), cancellationToken)
+        );
+
+    private async Task<FoundPage<TItem>> ReadMatchesAsync<TItem>(
+        QueryText text,
+        Func<ScanItem, TItem> convert,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
-            return await _node.Queries.ReadAsync(Name, text.ToBody(), Format.Read, cancellationToken);
+            return await _node.Queries.ReadAsync(Name, text.ToBody(), convert, cancellationToken);
         }
         catch (GrainDbException refusal)
             when (RefusalText.Rewrite(refusal.Code, refusal.Detail, text, Format.Shape) is { } detail)

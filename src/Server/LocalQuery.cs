@@ -52,15 +52,21 @@ public sealed class LocalQuery<T> : IAsyncEnumerable<LocalEntry<T>>
         int limit,
         string? cursor = null,
         CancellationToken cancellationToken = default
-    )
-    {
-        var page = await _run.PageAsync(limit, cursor, cancellationToken);
-        return new(page.Items, page.Cursor, new(Convert.ToUInt64(page.ReadTimestamp, 16)))
-        {
-            Index = page.Index,
-            Examined = page.Examined,
-        };
-    }
+    ) => ToPage(await _run.PageAsync(limit, cursor, cancellationToken));
+
+    /// <summary>
+    /// Reads a page by its position, for a list with page numbers. It fetches only the keys of the matches before it,
+    /// but the database passes them all, so the time grows with the offset. The page has no cursor.
+    /// </summary>
+    /// <param name="offset">How many matches come before the page. Beyond the last match the page is empty.</param>
+    /// <param name="limit">1 to 10 000.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The offset is negative, or the limit out of bounds.</exception>
+    public async Task<LocalPage<T>> PageAtAsync(int offset, int limit, CancellationToken cancellationToken = default) =>
+        ToPage(await _run.PageAtAsync(offset, limit, cancellationToken));
+
+    /// <summary>Reads the first matches from one snapshot, and fetches no others. A count below 1 gives none.</summary>
+    public IAsyncEnumerable<LocalEntry<T>> Take(int count) => _run.Take(count);
 
     /// <summary>
     /// Whether there is a match. Give the condition to <see cref="Where"/>: the <c>AnyAsync</c> with a predicate is
@@ -120,6 +126,11 @@ public sealed class LocalQuery<T> : IAsyncEnumerable<LocalEntry<T>>
         CancellationToken cancellationToken = default
     ) => _run.SumByAsync<TKey>(key, number, cancellationToken);
 
+    /// <summary>Reads the first match.</summary>
+    /// <exception cref="InvalidOperationException">There is none.</exception>
+    public ValueTask<LocalEntry<T>> FirstAsync(CancellationToken cancellationToken = default) =>
+        Take(1).FirstAsync(cancellationToken);
+
     /// <summary>Reads the first match; null if there is none.</summary>
     public Task<LocalEntry<T>?> FirstOrDefaultAsync(CancellationToken cancellationToken = default) =>
         _run.FirstOrDefaultAsync(cancellationToken);
@@ -127,4 +138,11 @@ public sealed class LocalQuery<T> : IAsyncEnumerable<LocalEntry<T>>
     /// <inheritdoc/>
     public IAsyncEnumerator<LocalEntry<T>> GetAsyncEnumerator(CancellationToken cancellationToken = default) =>
         _run.GetAsyncEnumerator(cancellationToken);
+
+    private static LocalPage<T> ToPage(FoundPage<LocalEntry<T>> page) =>
+        new(page.Items, page.Cursor, new(Convert.ToUInt64(page.ReadTimestamp, 16)))
+        {
+            Index = page.Index,
+            Examined = page.Examined,
+        };
 }

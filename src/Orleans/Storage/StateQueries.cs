@@ -24,13 +24,47 @@ internal sealed class StateQueries(
         where TGrain : IAddressable
     {
         var type = GrainTypeOf<TGrain>();
-        return new(new(KeysOf<TState>(type, stateName), ShapeOf<TState>(), ReadMatchesAsync));
+        var keys = KeysOf<TState>(type, stateName);
+        var prefixLength = states.PrefixOf(type).Length;
+        return new(
+            new(
+                keys,
+                ShapeOf<TState>(),
+                (text, token) => ReadMatchesAsync(text, ToState, token),
+                new((text, token) => ReadMatchesAsync(text, KeyOf, token), GetMatchAsync)
+            )
+        );
 
-        async Task<FoundPage<StoredState<TState>>> ReadMatchesAsync(QueryText text, CancellationToken cancellationToken)
+        StoredState<TState> ToState(Row row) =>
+            new()
+            {
+                Id = RowKey.ReadPart(row.Key[prefixLength..^keys.Suffix.Length]) is { } key
+                    ? new(type, new IdSpan(key))
+                    : default,
+                State = Decode<TState>(row),
+                ETag = row.Version,
+            };
+
+        static ReadOnlyMemory<byte> KeyOf(Row row) => Encoding.UTF8.GetBytes(row.Key);
+
+        async Task<StoredState<TState>?> GetMatchAsync(
+            ReadOnlyMemory<byte> key,
+            string asOf,
+            CancellationToken cancellationToken
+        ) =>
+            await states.Table.GetAsync(Encoding.UTF8.GetString(key.Span), asOf, cancellationToken) is { } row
+                ? ToState(row)
+                : null;
+
+        async Task<FoundPage<TItem>> ReadMatchesAsync<TItem>(
+            QueryText text,
+            Converter<Row, TItem> convert,
+            CancellationToken cancellationToken
+        )
         {
             try
             {
-                var page = await ReadAsync<TState>(type, text, cancellationToken);
+                var page = await ReadAsync(text, convert, cancellationToken);
                 if (text.Cursor is null && page is { Items: [], Examined: 0, Index: null })
                     await RefuseMisspeltAsync<TState>(type, stateName, cancellationToken);
                 return page;
@@ -84,9 +118,9 @@ internal sealed class StateQueries(
     ) => services.GetRequiredKeyedService<UniqueStates>(storage).VerifyAsync(name, cancellationToken);
 
     /// <summary>Queries see only JSON, so the states of another serializer need a plain scan.</summary>
-    private async Task<FoundPage<StoredState<TState>>> ReadAsync<TState>(
-        GrainType type,
+    private async Task<FoundPage<TItem>> ReadAsync<TItem>(
         QueryText text,
+        Converter<Row, TItem> convert,
         CancellationToken cancellationToken
     )
     {
@@ -106,7 +140,7 @@ internal sealed class StateQueries(
             .Rows.Where(row => row.Key.AsSpan(prefix.Length).EndsWith(text.Suffix) && StateFormat.IsState(row.Value))
             .ToList();
         return new(
-            text.CountOnly ? [] : rows.ConvertAll(ToState),
+            text.CountOnly ? [] : rows.ConvertAll(convert),
             states.IsJson ? page.Count : rows.Count,
             page.Cursor,
             page.Snapshot
@@ -116,16 +150,6 @@ internal sealed class StateQueries(
             Examined = states.IsJson ? page.Examined : rows.Count,
             Groups = [.. page.Groups.Select(each => new FoundGroup(each.Value, each.Count, each.Sum, each.Skipped))],
         };
-
-        StoredState<TState> ToState(Row row) =>
-            new()
-            {
-                Id = RowKey.ReadPart(row.Key[prefix.Length..^text.Suffix.Length]) is { } key
-                    ? new(type, new IdSpan(key))
-                    : default,
-                State = Decode<TState>(row),
-                ETag = row.Version,
-            };
     }
 
     /// <summary>
@@ -150,8 +174,8 @@ internal sealed class StateQueries(
             );
 
         async Task<bool> HasRowsAsync(string name) =>
-            await new QueryRun<StoredState<TState>>(KeysOf<TState>(type, name), shape: null, (text, token) =>
-                ReadAsync<TState>(type, text, token)
+            await new QueryRun<Row>(KeysOf<TState>(type, name), shape: null, (text, token) =>
+                ReadAsync(text, row => row, token)
             ).FirstOrDefaultAsync(cancellationToken)
                 is not null;
     }

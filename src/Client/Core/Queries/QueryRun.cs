@@ -9,22 +9,27 @@ namespace GrainDb.Client.Core.Queries;
 /// <param name="text">What it asks.</param>
 /// <param name="shape">Of the values; null if they are not typed JSON.</param>
 /// <param name="read">Asks the database for one page.</param>
+/// <param name="keys">Only <see cref="PageAtAsync"/> needs it.</param>
 internal sealed class QueryRun<TItem>(
     QueryText text,
     ValueShape? shape,
-    Func<QueryText, CancellationToken, Task<FoundPage<TItem>>> read
+    Func<QueryText, CancellationToken, Task<FoundPage<TItem>>> read,
+    KeyReads<TItem>? keys = null
 ) : IAsyncEnumerable<TItem>
 {
     private const int PageSize = 1000;
 
+    /// <summary>The greatest limit that the database takes.</summary>
+    private const int MaxLimit = 10_000;
+
+    private const int GetsAtOnce = 64;
+
     public QueryRun<TItem> Where(LambdaExpression condition) =>
-        new(
+        With(
             text.And(QueryTranslator.ToCondition(condition, shape)) with
             {
                 WhereLambdas = [.. text.WhereLambdas, condition],
-            },
-            shape,
-            read
+            }
         );
 
     public QueryRun<TItem> OrderBy(LambdaExpression member, bool isDescending) =>
@@ -35,7 +40,7 @@ internal sealed class QueryRun<TItem>(
             ? throw new InvalidOperationException("ThenBy needs OrderBy or OrderByDescending before it.")
             : Order(text, member, isDescending);
 
-    public QueryRun<TItem> WithoutSnapshot() => new(text with { LeavesSnapshot = true }, shape, read);
+    public QueryRun<TItem> WithoutSnapshot() => With(text with { LeavesSnapshot = true });
 
     /// <summary>
     /// The database ends a page early when it has examined many keys, so this can take several. They always share a
@@ -57,12 +62,43 @@ internal sealed class QueryRun<TItem>(
     }
 
     /// <summary>
+    /// Lists the keys up to the end of the page, and then reads its values as of the snapshot of those keys. It cannot
+    /// go on from their cursor, because the database binds a cursor to <see cref="QueryText.KeysOnly"/>.
+    /// </summary>
+    public async Task<FoundPage<TItem>> PageAtAsync(int offset, int limit, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(offset);
+        ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, MaxLimit);
+        if (offset == 0)
+            return await PageAsync(limit, cursor: null, cancellationToken) with { Cursor = null };
+
+        var listed = await ListKeysAsync(offset, limit, cancellationToken);
+        var items = new List<TItem>();
+        foreach (var some in listed.Items.Chunk(GetsAtOnce))
+        {
+            // A key is missing only if its keyspace has been replaced since the listing.
+            var found = some.Select(key => keys!.GetAsOfAsync(key, listed.ReadTimestamp, cancellationToken));
+            items.AddRange((await Task.WhenAll(found)).OfType<TItem>());
+        }
+
+        return new(items, Count: 0, Cursor: null, listed.ReadTimestamp)
+        {
+            Index = listed.Index,
+            Examined = listed.Examined,
+        };
+    }
+
+    /// <summary>Programs that called the operator of async LINQ now bind to this, so that operator counts.</summary>
+    public IAsyncEnumerable<TItem> Take(int count) => ReadFirstAsync(count).Take(count);
+
+    /// <summary>
     /// An order would only cost time, or need an index. Without a shape the reader may drop rows of a page, so pages of
     /// one row could be countless.
     /// </summary>
     public ValueTask<bool> AnyAsync(CancellationToken cancellationToken) =>
         AsyncEnumerable.AnyAsync(
-            new QueryRun<TItem>(text with { Order = [], Limit = shape is null ? PageSize : 1 }, shape, read),
+            With(text with { Order = [], Limit = shape is null ? PageSize : 1 }),
             cancellationToken
         );
 
@@ -77,7 +113,7 @@ internal sealed class QueryRun<TItem>(
         var found = new List<TMember>();
         foreach (var kind in Extremes.KindsOf(StoredPlaces.KeyOf(member, shape)))
         {
-            var ordered = new QueryRun<TItem>(text.And(kind), shape, read).OrderBy(member, isDescending: isMax);
+            var ordered = With(text.And(kind)).OrderBy(member, isDescending: isMax);
             if (await ordered.FirstOrDefaultAsync(cancellationToken) is { } item)
                 found.Add(Extremes.Read<TMember>(member, valueOf(item)));
         }
@@ -175,14 +211,14 @@ internal sealed class QueryRun<TItem>(
             ),
         };
 
+    private QueryRun<TItem> With(QueryText changed) => new(changed, shape, read, keys);
+
     private QueryRun<TItem> Order(QueryText before, LambdaExpression member, bool isDescending) =>
-        new(
+        With(
             before.ThenBy(OrderFields.Of(StoredPlaces.KeyOf(member, shape)), isDescending) with
             {
                 OrderLambdas = [.. before.OrderLambdas, member],
-            },
-            shape,
-            read
+            }
         );
 
     private QueryText Summing(LambdaExpression number) =>
@@ -216,6 +252,48 @@ internal sealed class QueryRun<TItem>(
     /// <summary>Every page must be read through this, because <see cref="QueryText.Where"/> is not complete.</summary>
     private Task<FoundPage<TItem>> ReadAsync(QueryText asked, CancellationToken cancellationToken) =>
         TypedPages.ReadAsync(asked, shape, read, cancellationToken);
+
+    private async Task<FoundPage<ReadOnlyMemory<byte>>> ListKeysAsync(
+        int offset,
+        int limit,
+        CancellationToken cancellationToken
+    )
+    {
+        var (kept, passed, examined) = (new List<ReadOnlyMemory<byte>>(), 0L, 0L);
+        var next = text with { KeysOnly = true };
+        while (true)
+        {
+            next = next with { Limit = (int)Math.Min((long)offset + limit - passed, MaxLimit) };
+            var page = await TypedPages.ReadAsync(next, shape, keys!.ListAsync, cancellationToken);
+            kept.AddRange(page.Items.Skip((int)Math.Max(0, offset - passed)));
+            passed += page.Items.Count;
+            examined += page.Examined;
+            if (page.Cursor is null || kept.Count >= limit)
+                return page with { Items = kept, Examined = examined };
+            next = next with { Cursor = page.Cursor, LeavesSnapshot = false };
+        }
+    }
+
+    /// <summary>
+    /// Asks only for the matches that are still wanted. Without a shape the reader may drop rows of a page, so small
+    /// pages could be countless, and only the first one is small.
+    /// </summary>
+    private async IAsyncEnumerable<TItem> ReadFirstAsync(
+        int wanted,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
+    {
+        var next = text;
+        do
+        {
+            var limit = shape is null && next.Cursor is not null ? PageSize : Math.Min(wanted, PageSize);
+            var page = await ReadAsync(next with { Limit = limit }, cancellationToken);
+            foreach (var item in page.Items)
+                yield return item;
+            wanted -= page.Items.Count;
+            next = next with { Cursor = page.Cursor, LeavesSnapshot = false };
+        } while (next.Cursor is not null && wanted > 0);
+    }
 
     private async IAsyncEnumerable<FoundPage<TItem>> ReadPagesAsync(
         QueryText next,
