@@ -8,6 +8,11 @@ namespace GrainDb.Engine.Catalog;
 /// feed nor an incremental backup can carry it. Cursors and backups name the row that they have seen, and cannot be
 /// continued under a later one. It is no member of the <see cref="KeyspaceRow"/>, which nodes of 0.5.0 write without
 /// the members that they do not know.
+/// <para>
+/// Comparing the row's time with that of a cursor or a backup would not do. A node learns of the row a moment after its
+/// time, so a feed of that moment would be later than the row, and yet not know of the loss. The row of a failover
+/// cannot serve either, because it aborts the open transactions of the whole cluster.
+/// </para>
 /// </summary>
 /// <param name="Keyspace">The keyspace's name. The row is deleted with it.</param>
 /// <param name="At">When the last such command began.</param>
