@@ -13,7 +13,7 @@ pages=(
     docs/{keys,transactions,consistency,queries,changes}.md
     docs/{leases,sagas,saga-steps,orders,eventual,regions,homes}.md
     src/{Orleans,EventSourcing,Server}/README.md
-    docs/reference/{http,transactions,idempotency-keys,queries}.md
+    docs/reference/{http,idempotency-keys,queries}.md
 )
 [ $# = 0 ] || pages=("$@")
 

@@ -204,7 +204,7 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
         await SendAsync(Eu, $"POST /v1/txn/{id}/commit", 200);
         Assert.Equal("committed", Text(await SendAsync(Eu, $"GET /v1/txn/{id}", 200), "status"));
 
-        // The round trips of docs/reference/transactions.md. Calls to leaders on the own node are no grain calls.
+        // The round trips of docs/protocols/transactions.md. Calls to leaders on the own node are no grain calls.
         const string West =
             """{"writes":[{"put":{"keyspace":"west","key":"a","json":1}},"""
             + """{"put":{"keyspace":"west","key":"z","json":1}}]}""";

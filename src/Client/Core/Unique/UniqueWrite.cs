@@ -4,7 +4,7 @@ using GrainDb.Shared;
 namespace GrainDb.Client.Core.Unique;
 
 /// <summary>
-/// Writes under unique rules (docs/adr/0099-unique-values.md). A key gains a value only in a transaction that also
+/// Writes under unique rules (docs/protocols/transactions.md). A key gains a value only in a transaction that also
 /// writes the value's reservation, and a reservation counts only while its owner has the value. So deletions and
 /// expiries need no work, and a crash leaves nothing to repair.
 /// <list type="number">
