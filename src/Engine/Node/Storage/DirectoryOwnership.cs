@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Storage;
 /// One process's ownership of a node's data directory. The directory's lock alone cannot prove it: the lock ends with
 /// its mount, and the same path may later lead to an older copy of the same node. So a process that gets the lock
 /// replaces the mark of its predecessor by its own, which is a file with a random name. The directory belongs to the
-/// process only while that file is there. See docs/adr/0096-owner-mark.md. Thread-safe.
+/// process only while that file is there. See docs/protocols/storage.md. Thread-safe.
 /// </summary>
 /// <param name="files">The files, without any guard.</param>
 /// <param name="directory">The node's data directory.</param>

@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Life;
 /// <summary>
 /// Adds up the state that one node has in memory, and decides what the node refuses, so that it does not run out of
 /// memory. It knows only the sums that replicas report (<see cref="MemoryAccount"/>), and never asks the runtime.
-/// docs/adr/0041-memory-guard.md has the reasons.
+/// docs/protocols/storage.md has the reasons.
 /// <para>All members may be called on any thread. A write only reads <see cref="Level"/>.</para>
 /// </summary>
 /// <param name="node">The node's name, for messages.</param>

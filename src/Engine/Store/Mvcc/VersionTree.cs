@@ -6,6 +6,12 @@ namespace GrainDb.Engine.Mvcc;
 /// linked in both directions, and branches have the shortest possible separators. Sources: Bayer and Unterauer, "Prefix
 /// B-Trees" (1977); Graefe, "Modern B-Tree Techniques" (2011).
 /// </summary>
+/// <remarks>
+/// There is no object for each key or version, as a skip list, a red-black tree or separate chains would have: a
+/// million small objects cost much memory, and long pauses of the garbage collector. A hash table beside the tree could
+/// double the point reads, but would be a second structure to keep right. Keys lie in other pages than values, so that
+/// a search touches only keys, and a page of overwritten values dies as a whole.
+/// </remarks>
 internal sealed class VersionTree
 {
     // Two neighbouring leaves are joined if they have at most so many entries together. The rest stays free for

@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Benchmarks.Mvcc;
 
 /// <summary>
-/// The figures of docs/adr/0007-mvcc-structure.md in one short run: rates with 1 M keys, the best and the median of a
+/// The figures of the version store in one short run: rates with 1 M keys, the best and the median of a
 /// few rounds, bytes per key in memory and in a checkpoint, and the effect of overwriting. BenchmarkDotNet has the
 /// precise ones (<see cref="MvccBenchmarks"/>).
 /// </summary>

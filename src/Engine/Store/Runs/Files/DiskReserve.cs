@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Runs;
 
 /// <summary>
 /// The room that a node keeps free so that it can always give space back. Replicas do that one after the other, so it
-/// is the most that one of them needs. Thread-safe. See docs/adr/0066-giving-space-back.md.
+/// is the most that one of them needs. Thread-safe. See docs/protocols/storage.md.
 /// </summary>
 internal sealed class DiskReserve
 {

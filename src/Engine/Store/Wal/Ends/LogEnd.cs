@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Wal;
 
 /// <summary>
 /// Keeps the last LSN that a log's segments have made durable in a file of its own, so that an opening can tell a
-/// damaged end from an append that a crash has torn. See docs/adr/0094-durable-ends.md.
+/// damaged end from an append that a crash has torn. See docs/protocols/turns.md.
 /// <para>
 /// What holds: the slot never claims more than the segments have durably. It is raised after their flush, and lowered
 /// durably before records are removed. It may lag, so raising needs no flush, and a disk that refuses it fails no

@@ -3,8 +3,13 @@ namespace GrainDb.Engine.Wal;
 /// <summary>
 /// Windows refuses to rename or delete a file that another program has open, as virus scanners and indexers do for a
 /// moment. A refused call has changed nothing, so it is repeated. Every rename and delete of the product goes through
-/// this class. See docs/adr/0072-files-in-use.md.
+/// this class.
 /// </summary>
+/// <remarks>
+/// The machines see only a slow call. A deletion on which no later step relies does not wait, but is repeated later
+/// (<see cref="Leftovers"/>). Windows reports an open target of a rename as denied access, so a real lack of permission
+/// shows only after <see cref="LongestWait"/>.
+/// </remarks>
 internal static class FilesInUse
 {
     // Windows denies access if the target of a rename is open, or a file below a directory that is renamed.
