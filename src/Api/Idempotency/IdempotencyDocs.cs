@@ -27,7 +27,8 @@ internal static class IdempotencyDocs
         "An RFC 3339 time or a timestamp, at most two minutes ahead. After it, this attempt only gets the stored "
         + "answer of its Idempotency-Key, and is otherwise refused with untimely_attempt. Send the time at which you "
         + "stop waiting, so that a late attempt cannot undo later writes. It needs an Idempotency-Key, except in "
-        + "batches, in changes of indexes, and in writes of one key without a lease.";
+        + "batches, in changes of indexes, and in writes of one key without a lease. The commit of an "
+        + "interactive transaction ignores it, except at nodes of 0.6.0.";
 
     private const string BesideIdText =
         "1 to 255 printable ASCII characters, with or without quotes. Choose a new random key for each request. "

@@ -76,11 +76,13 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
     public async ValueTask<Failure?> CommitAsync(HttpContext context)
     {
         var request = TransactionRequest.Read(context, refuseIdempotency: null);
-        var key = IdempotencyKey.Read(context);
+        var key = IdempotencyKey.Read(context, notAfter: out _);
         var writes = await ReadWritesAsync(context, request);
 
-        // The transaction's id tells whether an earlier attempt has committed, whatever has become of its key.
-        key = key is { FollowsUnanswered: true } ? key with { FollowsUnanswered = false } : key;
+        // The transaction's id tells whether an earlier attempt has committed, whatever has become of its key. And a
+        // late attempt needs no refusal, which the coordinator would keep as the outcome of the whole transaction.
+        if (key is { } sent)
+            key = sent with { FollowsUnanswered = false, NotAfter = default };
         var stamp = RequestHash.Stamp(key, "POST /v1/txn/commit", request.Transaction.ToString());
         var result = await transactions.WriteAndCommitAsync(
             request.Transaction,

@@ -65,6 +65,23 @@ public sealed class IdempotencyRoutesTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.BadRequest, answer.StatusCode);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_commit_of_an_interactive_transaction_ignores_a_latest_time(bool hasKey)
+    {
+        var begun = await _server.SendAsync(HttpMethod.Post, "/v1/txn");
+        var answer = await SendAsync(HttpMethod.Post, $"{begun.Headers.Location}/commit", with: request =>
+        {
+            request.Headers.Add(NotAfterHeader.Name, "2020-01-01T00:00:00Z");
+            if (!hasKey)
+                request.Headers.Remove(IdempotencyKey.Header);
+        });
+
+        Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
+        Assert.Equal(hasKey ? true : null, _server.Transactions.LastStamp?.NotAfter.IsZero);
+    }
+
     [Fact]
     public async Task A_condition_that_held_is_not_asked_again()
     {
