@@ -19,6 +19,12 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
     /// <summary>A process that has slept through more owners than this waits for its mark, and does not end.</summary>
     private const int RememberedOwners = 16;
 
+    /// <summary>
+    /// Keeps the mark from scripts that delete empty files. It must not begin with <see cref="MarkPrefix"/>, because
+    /// such a line names an earlier mark.
+    /// </summary>
+    private const string FirstLine = "Do not delete this file: the GrainDb node of this directory stops without it.";
+
     private const int NoSuchFile = 2;
 
     private readonly string _mark = Path.Combine(directory, $"{MarkPrefix}{id:N}");
@@ -122,7 +128,7 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
         {
             try
             {
-                file.Write(0, Encoding.ASCII.GetBytes(string.Concat(earlier.Select(name => name + "\n"))));
+                file.Write(0, Encoding.ASCII.GetBytes(string.Join('\n', [FirstLine, .. earlier, ""])));
             }
             catch (DiskFullException)
             {
@@ -158,6 +164,13 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
                 $"{directory} was empty when the node started, and has data now. "
                     + "If its volume was mounted late, start the node again",
                 IsFinal: true
+            );
+        if (marks is [])
+            return new(
+                $"{directory} lacks the file {own}, which this process has put there. Either somebody has deleted "
+                    + "it, or the path leads to an older copy of the data. Check which volume is mounted, "
+                    + "and start the node again if it is the right one",
+                IsFinal: false
             );
         return new($"{directory} has other files than those with which this process started", IsFinal: false);
     }

@@ -37,6 +37,22 @@ public sealed class DirectoryOwnershipTests
     }
 
     [Fact]
+    public void The_first_mark_is_not_empty_and_a_deleted_one_is_named_with_both_causes()
+    {
+        var (ownership, _) = Start(_volume);
+        NodeIdentity.LoadOrCreate(_disk, Node, "node1", Guid.NewGuid);
+        var mark = Assert.Single(_disk.ListFiles(Node), name => name.StartsWith("owner-", StringComparison.Ordinal));
+        Assert.True(DurableFile.ReadAll(_disk, $"{Node}/{mark}").AsSpan().StartsWith("Do not delete"u8));
+        ownership.NoteJoined();
+
+        _disk.Delete($"{Node}/{mark}");
+
+        var lost = ownership.Check()!;
+        Assert.False(lost.IsFinal);
+        Assert.Matches($"lacks the file {mark}.*deleted it.*older copy", lost.Reason);
+    }
+
+    [Fact]
     public void A_process_that_has_started_on_an_old_copy_leaves_the_real_volume_alone()
     {
         var copy = StoppedNode().AfterPowerLoss(CrashOutcome.KeepUnsynced);
