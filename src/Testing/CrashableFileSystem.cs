@@ -64,6 +64,8 @@ internal sealed class CrashableFileSystem(IWalFileSystem inner, bool syncs) : IW
 
     bool IWalFileSystem.TryDelete(string path) => Inner(path).TryDelete(path);
 
+    bool IWalFileSystem.TryFillHoles(string path, Func<long> room) => Inner(path).TryFillHoles(path, room);
+
     public void Link(string from, string to) => Inner(to).Link(from, to);
 
     public void Rename(string from, string to) => Inner(from).Rename(from, to);

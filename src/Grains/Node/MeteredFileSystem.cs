@@ -44,6 +44,8 @@ internal sealed class MeteredFileSystem(IWalFileSystem inner, TimeProvider time)
 
     bool IWalFileSystem.TryDelete(string path) => inner.TryDelete(path);
 
+    bool IWalFileSystem.TryFillHoles(string path, Func<long> room) => inner.TryFillHoles(path, room);
+
     public void Link(string from, string to) => inner.Link(from, to);
 
     public void Rename(string from, string to) => DiskThreads.OfProcess.Run(() => inner.Rename(from, to));

@@ -65,6 +65,12 @@ internal sealed class FencedFileSystem(IWalFileSystem inner) : IWalFileSystem
             return inner.TryDelete(path);
     }
 
+    bool IWalFileSystem.TryFillHoles(string path, Func<long> room)
+    {
+        using (Change(path))
+            return inner.TryFillHoles(path, room);
+    }
+
     public void Link(string from, string to)
     {
         using (Change(to))

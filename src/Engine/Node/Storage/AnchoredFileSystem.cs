@@ -36,6 +36,8 @@ internal sealed class AnchoredFileSystem(IWalFileSystem inner, DirectoryOwnershi
 
     bool IWalFileSystem.TryDelete(string path) => Guard(() => inner.TryDelete(path));
 
+    bool IWalFileSystem.TryFillHoles(string path, Func<long> room) => Guard(() => inner.TryFillHoles(path, room));
+
     public void Link(string from, string to) => Guard(() => inner.Link(from, to));
 
     public void Rename(string from, string to) => Guard(() => inner.Rename(from, to));

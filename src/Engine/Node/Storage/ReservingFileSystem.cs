@@ -3,9 +3,9 @@ using GrainDb.Engine.Wal;
 namespace GrainDb.Engine.Storage;
 
 /// <summary>Hides from each log the room that is reserved for other replicas, so that writes cannot take it.</summary>
-internal sealed class ReservingFileSystem(IWalFileSystem inner, DiskRoom room) : IWalFileSystem
+internal sealed class ReservingFileSystem(IWalFileSystem inner, DiskRoom disk) : IWalFileSystem
 {
-    public long FreeBytes(string directory) => Math.Max(0, room.FreeFor(directory));
+    public long FreeBytes(string directory) => Math.Max(0, disk.FreeFor(directory));
 
     public bool DirectoryExists(string path) => inner.DirectoryExists(path);
 
@@ -30,6 +30,8 @@ internal sealed class ReservingFileSystem(IWalFileSystem inner, DiskRoom room) :
     public void Delete(string path) => inner.Delete(path);
 
     bool IWalFileSystem.TryDelete(string path) => inner.TryDelete(path);
+
+    bool IWalFileSystem.TryFillHoles(string path, Func<long> room) => inner.TryFillHoles(path, room);
 
     public void Link(string from, string to) => inner.Link(from, to);
 

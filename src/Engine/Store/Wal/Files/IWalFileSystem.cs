@@ -56,6 +56,14 @@ public interface IWalFileSystem
     bool TryDelete(string path) => FilesInUse.Try(() => Delete(path));
 
     /// <summary>
+    /// Allocates the holes that a copy has left in a file, and changes none of its bytes. Only Linux finds holes.
+    /// </summary>
+    /// <param name="path">The file.</param>
+    /// <param name="room">Returns how many bytes that may take. It is not called for a file without holes.</param>
+    /// <returns>False if there is no room for the holes.</returns>
+    bool TryFillHoles(string path, Func<long> room) => true;
+
+    /// <summary>
     /// Atomically renames a file within its directory, replacing an existing one; or a directory, to a free name.
     /// Windows replaces no file that is open, even in this process.
     /// </summary>

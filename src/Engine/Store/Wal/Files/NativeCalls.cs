@@ -114,6 +114,47 @@ internal static partial class NativeCalls
         }
     }
 
+    /// <summary>Changes no byte of the file. Returns false if the file system cannot allocate.</summary>
+    public static bool TryAllocateLinux(SafeFileHandle handle, string path, long present, long length)
+    {
+        int result,
+            errno;
+        do
+        {
+            result = FAllocate(handle, 0, present, length - present);
+            errno = Marshal.GetLastPInvokeError();
+        } while (result != 0 && errno == Interrupted);
+        if (result == 0)
+            return true;
+        return errno is LinuxNotSupported or LinuxNoSuchCall
+            ? false
+            : throw NativeErrors.FromErrno("fallocate", path, errno);
+    }
+
+    /// <summary>The bytes of a file's length that have no room on the disk; zero if the system does not tell.</summary>
+    public static long MeasureHoles(string path)
+    {
+        // struct statx has one layout on all processors. These are places of its 32 words of 64 bits.
+        const int sizeWord = 5;
+        const int blocksWord = 6;
+        const int blockBytes = 512;
+        const uint sizeAndBlocks = 0x200 | 0x400;
+        if (!OperatingSystem.IsLinux())
+            return 0;
+        Span<long> status = stackalloc long[32];
+        try
+        {
+            var isKnown =
+                StatX(LinuxCurrentDirectory, path, flags: 0, sizeAndBlocks, ref status[0]) == 0
+                && (MemoryMarshal.Cast<long, uint>(status)[0] & sizeAndBlocks) == sizeAndBlocks;
+            return isKnown ? Math.Max(0, status[sizeWord] - (status[blocksWord] * blockBytes)) : 0;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return 0; // glibc before 2.28, and musl before 1.2.5
+        }
+    }
+
     /// <summary>
     /// On Windows <see cref="DriveInfo"/> knows only drive letters: no share, and no volume mounted in a folder.
     /// </summary>
@@ -179,22 +220,6 @@ internal static partial class NativeCalls
         }
     }
 
-    private static bool TryAllocateLinux(SafeFileHandle handle, string path, long present, long length)
-    {
-        int result,
-            errno;
-        do
-        {
-            result = FAllocate(handle, 0, present, length - present);
-            errno = Marshal.GetLastPInvokeError();
-        } while (result != 0 && errno == Interrupted);
-        if (result == 0)
-            return true;
-        return errno is LinuxNotSupported or LinuxNoSuchCall
-            ? false
-            : throw NativeErrors.FromErrno("fallocate", path, errno);
-    }
-
     private static void WriteZeros(NativeFile file, long from, long to)
     {
         var zeros = new byte[Math.Min(ZeroChunkBytes, to - from)];
@@ -253,6 +278,9 @@ internal static partial class NativeCalls
 
     [LibraryImport("libc", EntryPoint = "faccessat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int FAccessAt(int directory, string path, int mode, int flags);
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int StatX(int directory, string path, int flags, uint mask, ref long status);
 
     [LibraryImport("libc", EntryPoint = "mkdir", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int MkDir(string path, int mode);

@@ -80,6 +80,21 @@ internal sealed class NativeFile : IWalFile
             NativeCalls.Allocate(this, _handle, Path, present, length);
     }
 
+    /// <summary>Only on Linux. Returns false if the disk is full.</summary>
+    public bool TryFillHoles()
+    {
+        try
+        {
+            // A file system that cannot allocate keeps its holes: zeros would overwrite the records.
+            NativeCalls.TryAllocateLinux(_handle, Path, present: 0, Length);
+            return true;
+        }
+        catch (DiskFullException)
+        {
+            return false;
+        }
+    }
+
     public void SetLength(long length) =>
         NativeErrors.Run("ftruncate", Path, _ => RandomAccess.SetLength(_handle, length));
 

@@ -67,6 +67,17 @@ public sealed class NativeFileSystem : IWalFileSystem
 
     bool IWalFileSystem.TryDelete(string path) => FilesInUse.Try(() => Unlink(path));
 
+    bool IWalFileSystem.TryFillHoles(string path, Func<long> room)
+    {
+        var holes = NativeCalls.MeasureHoles(path);
+        if (holes == 0)
+            return true;
+        if (holes > room())
+            return false;
+        using var file = NativeFile.Open(path, FileMode.Open, FileAccess.ReadWrite);
+        return file.TryFillHoles();
+    }
+
     /// <inheritdoc/>
     public void Rename(string from, string to) => FilesInUse.Repeat(() => NativeCalls.Rename(from, to));
 

@@ -141,6 +141,8 @@ internal sealed class LogRecovery(SegmentFiles files, LogEnd end, RangeId range,
         if (next is null && end.Claim.FindLoss(path, scan) is { } loss)
             throw loss;
 
+        if (next is null)
+            fileBytes = files.SecureRoom(path, scan.End, fileBytes);
         if (scan.TailBytes > 0 && !scan.Sealed)
         {
             fileBytes = files.CutTail(path, scan.End, fileBytes);

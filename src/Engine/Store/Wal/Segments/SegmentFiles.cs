@@ -101,6 +101,16 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
         }
     }
 
+    /// <summary>
+    /// Returns the capacity of the last segment. A copy that skips zeros keeps the file's length without its room, and
+    /// appends would then take the disk's reserve. So the holes are allocated while room is plenty. Otherwise the
+    /// segment ends with its records, and the next append asks for a new one.
+    /// </summary>
+    public long SecureRoom(string path, long end, long fileBytes) =>
+        fileSystem.TryFillHoles(path, () => fileSystem.FreeBytes(directory) - options.ScarceBytes - NodeReserve())
+            ? fileBytes
+            : end;
+
     /// <summary>Removes everything after the last valid frame, so that the space reads as zeros again.</summary>
     /// <returns>
     /// The remaining capacity. It is smaller if the disk is full; the next append then begins a new segment.
