@@ -73,6 +73,26 @@ public sealed class ControlTests
         );
     }
 
+    [Fact, OnlyInCi]
+    public void Reads_go_on_when_all_disks_are_full() =>
+        Assert.All(Enumerable.Range(Effort.FirstSeed, Effort.Of(4, 60)), seed =>
+            Assert.Null(FullDisksRun.One(seed, Trace.None))
+        );
+
+    [Theory, OnlyInCi]
+    [InlineData(nameof(ControlFaults.HandOverToFull), 4, "hands over to a full node")]
+    [InlineData(nameof(ControlFaults.UnloadWithoutRoom), 4, "reading all keys")]
+    public void An_error_on_full_disks_breaks_its_property(string error, int seed, string property)
+    {
+        using var made = DeliberateErrors.Make(typeof(ControlFaults), error);
+        SeedSearch.Notices(
+            error,
+            seed,
+            each => FullDisksRun.One(each, Trace.None)?.Contains(property, StringComparison.Ordinal) == true,
+            step: 4
+        );
+    }
+
     [LongFact]
     public void A_seed_says_everything() => Assert.Equal(TraceOf(3), TraceOf(3));
 

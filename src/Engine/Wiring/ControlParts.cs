@@ -27,7 +27,9 @@ internal sealed class ControlParts
         Fence = new(nodes.Region, View, host.Clock);
 
         Elections = new(nodes, Catalog, Finder);
-        Observer = new(nodes, leaders, Catalog);
+        var room = replicas.Storage.Room;
+        var disks = new DiskSurvey(nodes, () => room.FullReason is not null, host.Storage.Wal, options, time);
+        Observer = new(nodes, leaders, Catalog, disks);
         Supervisors = new(options, time);
         SplitRows = new(Catalog, time);
         Campaign = new(nodes, leaders, Catalog, SplitRows, Observer, host.Clock, options, time);

@@ -30,6 +30,7 @@ internal sealed class MaintenanceParts
             replicas.Strong,
             replicas.All,
             memory,
+            storage.Room,
             multiRegion,
             view,
             Garbage,

@@ -24,7 +24,8 @@ internal static class ControlRun
     public static bool IsOfOperator(int seed) => seed % Kinds >= 3 && seed / Kinds % 4 == 3;
 
     /// <summary>Returns the first broken property; null if all hold.</summary>
-    public static string? One(int seed, Trace trace) => One(seed, trace, only: null);
+    public static string? One(int seed, Trace trace) =>
+        One(seed, trace, only: null) ?? (seed % Kinds == 0 ? FullDisksRun.One(seed / Kinds, trace) : null);
 
     /// <summary>
     /// The same with only the scenario of that name, and no quiet minute. Other kinds of seeds do nothing.

@@ -22,6 +22,10 @@ internal static class ControlFaults
         StaleCatalog = new(),
         // A leader hands over again at once to a node that has lost its election.
         NoBackoff = new(),
+        // A leader with a full disk hands over to any follower that has all records.
+        HandOverToFull = new(),
+        // An idle range is unloaded although the disk has no room for the first record of its next leader.
+        UnloadWithoutRoom = new(),
         // A request makes the old leader campaign against its transferee.
         NoTransferGrace = new(),
         // A transferee has one grace for its whole campaign, however far away it is.

@@ -81,6 +81,12 @@ internal sealed record ControlOptions
     /// <summary>An older report names no leader.</summary>
     public TimeSpan ReportLifetime { get; init; } = TimeSpan.FromSeconds(1.5);
 
+    /// <summary>
+    /// How long a leader's disk is full before it hands over. Nodes measure their disks once a second, so an earlier
+    /// report can call a disk free that has filled at the same moment.
+    /// </summary>
+    public TimeSpan DiskReportLag { get; init; } = TimeSpan.FromSeconds(1.1);
+
     /// <summary>How long a job waits for a node's report.</summary>
     public TimeSpan ReportTimeout { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -18,5 +18,19 @@ internal sealed record RangeFacts(string Self, ReplicaDescriptor[] Order, Replic
     /// <summary>The nodes to which the range is moving; null if it is not.</summary>
     public string[]? MoveTarget { get; init; }
 
+    /// <summary>The node's disk is full. The replica's log may still have room in its last segment.</summary>
+    public bool IsNodeFull { get; init; }
+
+    /// <summary>
+    /// The disks of the voters' nodes, if <see cref="NeedsDisks"/>; otherwise null, and all are taken to have room.
+    /// </summary>
+    public IReadOnlyDictionary<string, DiskState>? Disks { get; init; }
+
+    /// <summary>Equal disks fill together, so a leader with a full one must know the others before it goes.</summary>
+    public bool NeedsDisks => Replica.State == LeaderState.Leading && (IsNodeFull || Replica.IsDiskFull);
+
+    public IEnumerable<string> VoterNodes =>
+        Replica.Voters.Select(voter => voter.Node).Distinct(StringComparer.Ordinal);
+
     public IEnumerable<string> Nodes => Order.Select(voter => voter.Node);
 }

@@ -9,6 +9,7 @@ internal sealed class RangeSupervisor(ControlOptions options)
     private readonly TransferBackoff _backoff = new(options.TransferPauses);
     private TimeSpan? _lastAction;
     private TimeSpan? _leaderlessSince;
+    private TimeSpan? _fullSince;
     private bool _hasCampaigned;
     private bool _isStepRunning;
 
@@ -44,6 +45,7 @@ internal sealed class RangeSupervisor(ControlOptions options)
     {
         var replica = facts.Replica;
         _leaderlessSince = replica.State == LeaderState.None && facts.IsAlwaysLed ? _leaderlessSince ?? now : null;
+        _fullSince = facts.NeedsDisks ? _fullSince ?? now : null;
         if (replica.State == LeaderState.Leading || replica.LeaseOverFor < TimeSpan.Zero)
             _hasCampaigned = false;
         if (facts.Health.FindCutOff(replica.Voters) is not null)
@@ -75,8 +77,15 @@ internal sealed class RangeSupervisor(ControlOptions options)
         return new SupervisorEffect.RunJobStep();
     }
 
-    private SupervisorEffect.HandOver? FindHandover(RangeFacts facts, TimeSpan now) =>
-        Transferees.FindBetter(facts, mustWait: node => !ControlFaults.NoBackoff && _backoff.MustWait(node, now));
+    private SupervisorEffect.HandOver? FindHandover(RangeFacts facts, TimeSpan now)
+    {
+        if (
+            facts is { NeedsDisks: true, Replica.IsDamaged: false }
+            && now - (_fullSince ?? now) < options.DiskReportLag
+        )
+            return null;
+        return Transferees.FindBetter(facts, node => !ControlFaults.NoBackoff && _backoff.MustWait(node, now));
+    }
 
     /// <summary>A leader without a quorum still keeps the followers that hear it from electing another.</summary>
     private static SupervisorEffect StepDown(RangeFacts facts) =>

@@ -12,7 +12,10 @@ internal abstract record SupervisorEffect
     /// <summary>Step down, and answer the waiting requests at once, because no quorum will.</summary>
     public sealed record StepDown : SupervisorEffect;
 
-    /// <summary>Read the catalog from its leader. If that fails, report nothing.</summary>
+    /// <summary>
+    /// Read the catalog from its leader, and ask for the disks if <see cref="RangeFacts.NeedsDisks"/>. If the catalog
+    /// cannot be read, report nothing.
+    /// </summary>
     public sealed record ReadCatalog : SupervisorEffect;
 
     /// <summary>Run the step that the tick has named as due.</summary>

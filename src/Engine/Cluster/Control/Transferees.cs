@@ -8,12 +8,19 @@ internal static class Transferees
     /// <param name="mustWait">Whether a node has lately lost the election after a handover.</param>
     public static SupervisorEffect.HandOver? FindBetter(RangeFacts facts, Func<string, bool> mustWait)
     {
+        bool CannotTake(string node) => mustWait(node) || !HasRoomToLead(facts, node);
+
+        // A damaged leader goes whatever the disks say, because it cannot serve all reads, and only a follower is
+        // repaired.
         var (node, reason) = facts switch
         {
-            { Replica.IsDiskFull: true } => (FindWithRoom(facts), ElectionReason.LeaderFull),
-            { Replica.IsDamaged: true } => (FindWithRoom(facts), ElectionReason.Repair),
-            { MoveTarget: { } target } => (FindStaying(facts, target, mustWait), ElectionReason.Move),
-            _ => (FindPreferred(facts, mustWait), ElectionReason.Preferred),
+            { Replica.IsDamaged: true } => (FindCaughtUp(facts, _ => true), ElectionReason.Repair),
+            { Replica.IsDiskFull: true } => (
+                FindCaughtUp(facts, each => HasRoomToLead(facts, each)),
+                ElectionReason.LeaderFull
+            ),
+            { MoveTarget: { } target } => (FindStaying(facts, target, CannotTake), ElectionReason.Move),
+            _ => (FindPreferred(facts, CannotTake), ElectionReason.Preferred),
         };
         return node is null ? null : new(node, reason);
     }
@@ -29,8 +36,21 @@ internal static class Transferees
             ),
         ];
 
-    private static string? FindWithRoom(RangeFacts facts) =>
-        facts.Health.FirstToLead(facts.Replica.CaughtUp.Select(follower => follower.Node));
+    private static string? FindCaughtUp(RangeFacts facts, Func<string, bool> suits) =>
+        facts.Health.FirstToLead(facts.Replica.CaughtUp.Select(follower => follower.Node).Where(suits));
+
+    /// <summary>
+    /// A successor serves nothing until a majority has logged its first record. If that does not fit, the old leader
+    /// cannot return either, because it would need such a record too.
+    /// </summary>
+    private static bool HasRoomToLead(RangeFacts facts, string node)
+    {
+        if (facts.Disks is not { } disks || ControlFaults.HandOverToFull)
+            return true;
+        var voters = facts.Replica.Voters;
+        return disks.GetValueOrDefault(node) == DiskState.HasRoom
+            && voters.Count(voter => disks.GetValueOrDefault(voter.Node) != DiskState.UsedUp) * 2 > voters.Length;
+    }
 
     /// <summary>A leader that must leave a moving range hands it to any voter that stays.</summary>
     private static string? FindStaying(RangeFacts facts, string[] target, Func<string, bool> mustWait) =>

@@ -145,7 +145,7 @@ internal sealed class Supervision(
             return; // the catalog has no leader, or the database is being created
         }
 
-        var read = new SupervisorInput.CatalogRead(observer.Observe(leader.Range, leader));
+        var read = new SupervisorInput.CatalogRead(await observer.ObserveWithDisksAsync(leader));
         if (supervisors.Step(leader.Range, read) is SupervisorEffect.HandOver next)
             await HandOverAsync(leader, next, stopping);
     }

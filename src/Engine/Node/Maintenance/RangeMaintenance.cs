@@ -19,6 +19,7 @@ internal sealed class RangeMaintenance(
     ReplicaHost host,
     NodeReplicas replicas,
     MemoryGuard memory,
+    DiskRoom disk,
     MultiRegionRanges multiRegion,
     CatalogCache catalog,
     GarbageCollection garbage,
@@ -34,6 +35,10 @@ internal sealed class RangeMaintenance(
     private static readonly TimeSpan ShortestIdle = TimeSpan.FromSeconds(1);
 
     protected override TimeSpan Period => options.MaintenanceInterval;
+
+    /// <summary>An unloaded range serves no read until the first record of a new leader is on the disk.</summary>
+    private bool HasRoomToWake =>
+        disk.FullReason is null || disk.FreeBytes >= options.Wal.ElectionBytes || ControlFaults.UnloadWithoutRoom;
 
     protected override async Task RoundAsync(CancellationToken stopping)
     {
@@ -83,7 +88,7 @@ internal sealed class RangeMaintenance(
         {
             var isEarly = early.IsDue(idle, bytes) && (early.IsLoadWaiting || !idleGarbage.WaitsToCollect(range));
             var isDue =
-                (idle >= options.UnloadIdleAfter && !idleGarbage.HasGarbageToErase(range))
+                (idle >= options.UnloadIdleAfter && !idleGarbage.HasGarbageToErase(range) && HasRoomToWake)
                 || (isEarly && IsWorthUnloading(range, bytes));
             if (!isDue || multiRegion.StaysLoaded(range) || NeedsLeader(range))
                 continue;

@@ -39,6 +39,9 @@ public sealed record WalOptions
     /// <summary>What <see cref="LogRoom.Awaited"/> leaves free.</summary>
     internal long AwaitedFloor => ReservedFreeBytes * 11 / 16;
 
+    /// <summary>So many free bytes hold the first record of a leader, also if other logs begin a page.</summary>
+    internal long ElectionBytes => (ReservedFreeBytes * 9 / 16) + (8 << 10);
+
     /// <summary>What a new log leaves free. Reads open logs, and must leave room for a deletion.</summary>
     internal long FirstSegmentFloor => ReservedFreeBytes * 23 / 32;
 

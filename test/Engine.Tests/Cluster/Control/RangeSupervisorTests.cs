@@ -100,7 +100,44 @@ public sealed class RangeSupervisorTests
     public void A_full_leader_passes_over_a_dead_follower_that_had_everything()
     {
         Set("a", default);
-        Assert.Equal("b", Transferee(Facts with { Replica = _replica with { IsDiskFull = true } }));
+        Assert.Equal("b", Transferee(FullFor(seconds: 2, "RRO")));
+    }
+
+    [Theory]
+    [InlineData("RRU", "a")]
+    [InlineData("ORU", "b")]
+    [InlineData("URO", "b")]
+    [InlineData("URU", null)]
+    [InlineData("OOO", null)]
+    [InlineData("UUU", null)]
+    public void A_full_leader_needs_a_successor_with_room_and_a_majority_for_its_first_record(
+        string disks,
+        string? successor
+    ) => Assert.Equal(successor, Transferee(FullFor(seconds: 2, disks)));
+
+    [Fact]
+    public void A_full_leader_waits_until_the_others_have_measured_their_disks() =>
+        Assert.Null(Transferee(FullFor(seconds: 1, "RRU")));
+
+    [Theory]
+    [InlineData("RUO", "a")]
+    [InlineData("ORO", null)]
+    [InlineData("RUU", null)]
+    public void A_full_node_whose_log_has_room_asks_the_same_of_a_preferred_node_and_of_a_move(
+        string disks,
+        string? successor
+    )
+    {
+        var facts = FullFor(seconds: 2, disks) with { Replica = _replica, IsNodeFull = true };
+        Assert.Equal(successor, Transferee(facts));
+        Assert.Equal(successor, Transferee(facts with { MoveTarget = ["a", "d", "e"] }));
+    }
+
+    [Fact]
+    public void A_damaged_leader_hands_over_at_once_whatever_the_disks_say()
+    {
+        _replica = _replica with { IsDamaged = true };
+        Assert.Equal("a", Transferee(FullFor(seconds: 0, "UUU")));
     }
 
     [Fact]
@@ -128,6 +165,21 @@ public sealed class RangeSupervisorTests
         Assert.IsType<SupervisorEffect.ReadCatalog>(Tick(Facts));
         Set("b", new() { CutOffRegion = "eu" });
         Assert.IsType<SupervisorEffect.StepDown>(Tick(Facts, after: 0));
+    }
+
+    /// <summary>The disks of a, b and c each have Room, are On their reserve, or are Used up.</summary>
+    private RangeFacts FullFor(double seconds, string disks)
+    {
+        var facts = Facts with
+        {
+            Replica = _replica with { IsDiskFull = true },
+            Disks = Voters.Zip(disks).ToDictionary(each => each.First.Node, each => StateOf(each.Second)),
+        };
+        Tick(facts);
+        _now += TimeSpan.FromSeconds(seconds);
+        return facts;
+
+        static DiskState StateOf(char letter) => (DiskState)"UOR".IndexOf(letter, StringComparison.Ordinal);
     }
 
     private void Set(string node, NodeVerdict verdict) => _nodes = _nodes.SetItem(node, verdict);

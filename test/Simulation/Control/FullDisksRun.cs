@@ -1,0 +1,64 @@
+using GrainDb.Engine.Wal;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Core;
+
+namespace GrainDb.Simulation.Control;
+
+/// <summary>
+/// All disks fill at once, at any point of a segment, and writes use up what the logs have left. Reads must go on under
+/// the same leader, also after a pause, and writes must return with the room.
+/// </summary>
+internal static class FullDisksRun
+{
+    private const int MaxWritesUntilFull = 300;
+
+    /// <summary>Returns the first broken property; null if all hold.</summary>
+    public static string? One(int seed, Trace trace)
+    {
+        var world = new World(seed, trace);
+        var profile = Profile.WithFixedRanges(nodes: 3);
+        var reserve = WalOptions.Default.ReservedFreeBytes;
+        using var cluster = new SimulatedCluster(
+            world,
+            profile with
+            {
+                UnloadIdleAfter = TimeSpan.FromSeconds(15),
+                Wal = profile.Wal with { ReservedFreeBytes = reserve },
+            }
+        );
+        if (!cluster.HasFailed)
+            Run(cluster, free: reserve * (seed % 4) / 3);
+        return world.Failures.FirstOrDefault();
+    }
+
+    private static void Run(SimulatedCluster cluster, long free)
+    {
+        var keys = new ControlKeys(cluster);
+        cluster.Create(new() { Name = ControlKeys.Keyspace });
+        keys.Write(1 + cluster.Random.Next(60));
+        cluster.Wait(TimeSpan.FromSeconds(5));
+        var range = keys.Ranges[0].Id;
+        var leader = cluster.Leading(range);
+        cluster.Handovers.Clear();
+
+        foreach (var node in cluster.Machines)
+            (node.Disk.CapacityBytes, node.HadDiskError) = (node.Disk.UsedBytes + free, true);
+        for (var count = 0; count < MaxWritesUntilFull && cluster.Serving(range) is { NoRoomReason: null }; count++)
+            keys.Write(1);
+        cluster.Expect(cluster.Serving(range) is not { NoRoomReason: null }, "writes use the reserve");
+        cluster.Wait(TimeSpan.FromSeconds(12)); // the last writes run out of time
+        cluster.Expect(cluster.Handovers is [], "a full leader hands over to a full node");
+        cluster.Expect(keys.FindMissing() is [], "a key is lost on full disks");
+        cluster.Wait(3 * cluster.Profile.UnloadIdleAfter);
+        cluster.Expect(keys.FindMissing() is [], "a key is lost on idle, full disks");
+
+        foreach (var node in cluster.Machines.Where(node => node.Name != leader))
+            node.Disk.CapacityBytes = long.MaxValue;
+        var before = keys.Acknowledged.Count;
+        keys.Write(1);
+        cluster.Expect(
+            cluster.Until(() => keys.Acknowledged.Count > before, TimeSpan.FromSeconds(10)),
+            "the nodes with room do not take over the writes"
+        );
+    }
+}
