@@ -1,5 +1,6 @@
 using System.Net;
 using GrainDb.Faults.Clusters;
+using GrainDb.Faults.Recording;
 using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
