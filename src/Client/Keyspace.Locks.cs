@@ -56,6 +56,11 @@ public sealed partial class Keyspace<T>
     /// returned, and then competes again, also through outages of the database. If the work ends or throws by itself,
     /// so does this, and releases the lock.
     /// </summary>
+    /// <remarks>
+    /// If the work throws after a loss, this competes again only if the exception can follow from the loss: a
+    /// cancellation, <c>version_mismatch</c>, <c>lease_ended</c> or a temporary failure of the database. It throws any
+    /// other exception. If the work disposes the lock before any loss, its token is cancelled, and this ends with it.
+    /// </remarks>
     /// <param name="key">The key of the lock.</param>
     /// <param name="value">Tells others who leads.</param>
     /// <param name="work">Gets the lock, and a token that is cancelled when it must stop.</param>
