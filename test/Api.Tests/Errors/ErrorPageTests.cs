@@ -33,7 +33,6 @@ public sealed partial class ErrorPageTests
         "proxy_pass",
         "proxy_ssl_verify",
         "reserve_inventory",
-        "sched_yield",
         "second_writer",
         "shared_buffers",
         "shorter_keep",
