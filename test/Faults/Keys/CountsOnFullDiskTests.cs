@@ -6,6 +6,7 @@ using Xunit;
 
 namespace GrainDb.Faults.Keys;
 
+/// <summary>A count, a bundle and a deletion by range on a full disk, and what is left of them after a kill.</summary>
 public sealed class CountsOnFullDiskTests
 {
     private const int Keys = 10;

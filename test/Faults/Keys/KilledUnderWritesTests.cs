@@ -5,6 +5,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Keys;
 
+/// <summary>
+/// A process is killed in the middle of writes, and everything that it has acknowledged is there. One of three
+/// processes is killed, and comes back with its ranges.
+/// </summary>
 public sealed class KilledUnderWritesTests : IDisposable
 {
     private const int Clients = 16;

@@ -7,7 +7,8 @@ namespace GrainDb.Faults.Providers;
 
 /// <summary>
 /// Three silos hold the database, and the silo of another cluster calls them over HTTP. So each journaled grain has two
-/// activations, and a kill takes grains, leaders and answers at once.
+/// activations, and a kill takes grains, leaders and answers at once. Each confirmed event must be stored once,
+/// together with the other events of its call.
 /// </summary>
 public sealed class EventsUnderKillsTests(ITestOutputHelper output) : IAsyncDisposable
 {

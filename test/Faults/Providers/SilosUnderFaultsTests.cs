@@ -7,7 +7,11 @@ using static GrainDb.Faults.Providers.OwnNodeSilos;
 
 namespace GrainDb.Faults.Providers;
 
-/// <summary>Three silos that hold their own nodes and their membership, with no other process.</summary>
+/// <summary>
+/// Three silos that hold their own nodes and their membership, with no other process. They are killed, paused and
+/// restarted in turn. No acknowledged write of a grain is lost or doubled, each state that publishes has its event, and
+/// reminders go on firing.
+/// </summary>
 public sealed class SilosUnderFaultsTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const int Grains = 1000;

@@ -3,6 +3,7 @@ using Xunit;
 
 namespace GrainDb.Faults.Providers;
 
+/// <summary>Events wait while the only silo with their subscribers' class restarts.</summary>
 public sealed class SubscribersOnOwnNodesTests : IAsyncDisposable
 {
     private const int Streams = 32;

@@ -12,7 +12,8 @@ namespace GrainDb.Faults.Providers;
 /// <summary>
 /// Three silos on a server. Subscribers join, leave, stay busy, outlast <c>ResponseTimeout</c> and throw, while silos
 /// are killed. One never takes an event. Two silos lose answers of <c>PubSubStore</c>, and only one has the class of
-/// the implicit subscribers. The seed decides what subscribers do, but not how the processes interleave.
+/// the implicit subscribers. The seed decides what subscribers do, but not how the processes interleave. Each
+/// subscriber gets its events in order, or they are listed as skipped.
 /// </summary>
 public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyncDisposable
 {

@@ -5,7 +5,11 @@ using Xunit;
 
 namespace GrainDb.Faults.Regions;
 
-/// <summary>The region us is cut off, and one of its nodes is killed and started meanwhile.</summary>
+/// <summary>
+/// The region us is cut off, and one of its nodes is killed and started meanwhile. No request for the region's own
+/// keys, sagas and eventual keys may fail, bounded reads keep their promise, and conflicts and counters are exact
+/// afterwards.
+/// </summary>
 public sealed class CutRegionTests
 {
     private const string Definition =

@@ -8,7 +8,8 @@ namespace GrainDb.Faults.Regions;
 
 /// <summary>
 /// The region us is cut off and goes on writing. An operator takes it for lost and fails it over by force. Then it
-/// returns.
+/// returns. The failover keeps exactly the transactions up to the timestamp of its preview, and the region lists the
+/// others.
 /// </summary>
 public sealed class LostRegionTests
 {

@@ -6,7 +6,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Regions;
 
-/// <summary>An eventual keyspace keeps only the region that has missed its writes.</summary>
+/// <summary>
+/// An eventual keyspace keeps only the region that has missed its writes. No read at <c>quorum</c> may miss one of
+/// them.
+/// </summary>
 public sealed class RemovedRegionsTests
 {
     private const int Keys = 100;

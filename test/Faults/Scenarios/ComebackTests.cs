@@ -6,7 +6,8 @@ namespace GrainDb.Faults.Scenarios;
 
 /// <summary>
 /// Nodes are paused and cut off, briefly or until they are declared dead, and come back in their own processes. Each
-/// test is one load on one cluster, with the <see cref="Outages"/> that it meets in turn.
+/// test is one load on one cluster, with the <see cref="Outages"/> that it meets in turn. Clients reach all nodes, so a
+/// node that is cut off is asked and must refuse. No process ends, and no connection is refused or broken.
 /// </summary>
 public sealed class ComebackTests
 {

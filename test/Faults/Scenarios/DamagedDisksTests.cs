@@ -3,7 +3,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>A node whose disk lost something, or everything, gets it back from the others.</summary>
+/// <summary>
+/// A node whose disk lost something, or everything, gets it back from the others. Then another node is killed, so that
+/// nothing works without the repaired one.
+/// </summary>
 public sealed class DamagedDisksTests
 {
     private static readonly TimeSpan WithoutIt = TimeSpan.FromSeconds(1);

@@ -6,7 +6,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>Empty ranges go, with the product's times. That begins about 90 s after their splits.</summary>
+/// <summary>
+/// Empty ranges go, with the product's times. That begins about 90 s after their splits. Nodes are killed meanwhile,
+/// and writes land in the ranges' intervals. No acknowledged write may be lost, and no deleted key may return.
+/// </summary>
 public sealed class EmptyRangesTests : IDisposable
 {
     private const string Keyspace = "window";

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>SIGKILL under load.</summary>
+/// <summary>SIGKILL under load. It hits the node that leads most ranges, the others in turn, and all at once.</summary>
 public sealed class KilledNodesTests
 {
     private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(1);

@@ -5,7 +5,9 @@ using Xunit;
 namespace GrainDb.Faults.Scenarios;
 
 /// <summary>
-/// SIGKILL under transactions over six ranges, with a reader of the change feed that is restarted every second.
+/// SIGKILL under transactions over six ranges, with a reader of the change feed that is restarted every second. The sum
+/// of all accounts is right in every snapshot, the only anomaly is write skew under snapshot isolation, no intent is
+/// left, and the feed has exactly what the histories have.
 /// </summary>
 public sealed class KilledTransactionsTests
 {

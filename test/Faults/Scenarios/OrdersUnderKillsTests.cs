@@ -7,7 +7,8 @@ namespace GrainDb.Faults.Scenarios;
 
 /// <summary>
 /// The order workflow while a node is killed every few seconds, from the first order to the last: at least so many
-/// orders, and for as long as <c>GRAINDB_FAULTS_SECONDS</c> says.
+/// orders, and for as long as <c>GRAINDB_FAULTS_SECONDS</c> says. Every order must end without help, and stock, money
+/// and shipments are audited.
 /// </summary>
 public sealed class OrdersUnderKillsTests
 {

@@ -4,7 +4,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>All machines lose their power at once, so no replica can make up for another.</summary>
+/// <summary>
+/// All machines lose their power at once, so no replica can make up for another. They lose what they have not synced,
+/// under load and again while they replay their journals.
+/// </summary>
 public sealed class PowerCutTests
 {
     /// <summary>See docs/formats/journal.md.</summary>

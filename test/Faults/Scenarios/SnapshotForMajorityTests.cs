@@ -5,7 +5,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>A node returns far behind, and a second one is stopped before the snapshot has arrived.</summary>
+/// <summary>
+/// A node returns far behind, and a second one is stopped before the snapshot has arrived. The range must serve after
+/// that one transfer.
+/// </summary>
 public sealed class SnapshotForMajorityTests
 {
     /// <summary>About a minute at the rate below.</summary>

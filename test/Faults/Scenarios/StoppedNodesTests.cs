@@ -4,7 +4,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>SIGTERM under load: a rolling restart.</summary>
+/// <summary>
+/// SIGTERM under load: a rolling restart. Each node stops when <c>/health/may-stop</c> allows it, and no request may
+/// fail.
+/// </summary>
 public sealed class StoppedNodesTests
 {
     /// <summary>What an operator is promised.</summary>

@@ -4,7 +4,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>A rolling upgrade from the last release, under load.</summary>
+/// <summary>
+/// A rolling upgrade from the last release, under load. The nodes keep their own membership, and requests of every kind
+/// run.
+/// </summary>
 public sealed class UpgradeTests
 {
     private static readonly WorkloadOptions Unhurried = new() { Patience = ClientPatience.Unhurried };

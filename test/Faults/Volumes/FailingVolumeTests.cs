@@ -3,7 +3,11 @@ using Xunit;
 
 namespace GrainDb.Faults.Volumes;
 
-/// <summary>The volumes of all nodes fail at once under puts, so no replica can make up for another.</summary>
+/// <summary>
+/// The volumes of all nodes fail at once under puts, so no replica can make up for another. They are unmounted,
+/// disconnected or full, or their flushes fail or hang. The same replicas must then serve without a restart, and after
+/// a kill.
+/// </summary>
 public sealed class FailingVolumeTests
 {
     /// <summary>Two laps of the journal.</summary>

@@ -4,7 +4,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Volumes;
 
-/// <summary>An only node is killed, and its disk spoils the last bytes that it had flushed.</summary>
+/// <summary>
+/// An only node is killed, and its disk spoils the last bytes that it had flushed. <c>wal verify</c> and <c>status</c>
+/// report that, and <c>recover</c> keeps the earlier writes.
+/// </summary>
 public sealed class SpoiledEndTests
 {
     private const int BlockBytes = 4096;

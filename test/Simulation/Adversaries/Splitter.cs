@@ -4,7 +4,10 @@ using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Adversaries;
 
-/// <summary>Has ranges split, as often as the profile says, and breaks something in the middle of it.</summary>
+/// <summary>
+/// Has ranges split, as often as the profile says, and breaks something in the middle of it. Nodes and clients hear of
+/// a split late, so requests go out with old generations and to old ranges.
+/// </summary>
 internal sealed class Splitter
 {
     /// <summary>Every range costs heartbeats.</summary>

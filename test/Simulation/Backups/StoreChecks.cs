@@ -5,7 +5,11 @@ using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Backups;
 
-/// <summary>Checks each deletion of a backup, and that every other backup that has succeeded stays whole.</summary>
+/// <summary>
+/// Checks each deletion of a backup, and that every other backup that has succeeded stays whole. Pruning may delete no
+/// backup that another one continues, none of an operator, and none that the node with the longest <c>--backup-keep</c>
+/// would keep.
+/// </summary>
 internal sealed class StoreChecks(SimulatedCluster cluster, FileServer server)
 {
     private readonly Dictionary<string, BackupEntry> _entries = [];

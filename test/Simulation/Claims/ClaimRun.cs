@@ -9,7 +9,8 @@ namespace GrainDb.Simulation.Claims;
 /// <summary>
 /// Unequal callers on busy keys. The seed chooses a <see cref="CallerMix"/>. In a calm run it works without claims and
 /// then with them, and no kind of caller may be much worse off. In a rough run nodes drop claims at random and things
-/// break, and then the keys must still have counted every commit once.
+/// break, and then the keys must still have counted every commit once. Not much worse off means half of its rate, or
+/// three quarters of what equal turns would give it.
 /// </summary>
 internal static class ClaimRun
 {

@@ -8,7 +8,11 @@ using static GrainDb.Simulation.Requests.RequestHistory;
 
 namespace GrainDb.Simulation.Requests;
 
-/// <summary>Compares all answers of a run with the versions that the mended cluster has.</summary>
+/// <summary>
+/// Compares all answers of a run with the versions that the mended cluster has. A write takes effect at most once, a
+/// transaction is whole, and <c>notApplied</c> is true. A committed transaction is never reported as aborted, and one
+/// that was given up never commits. Each key is linearizable, also in scans of several pages.
+/// </summary>
 internal sealed class RequestJudge(SimulatedCluster cluster, RequestHistory history, FeedReader feed)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);

@@ -3,7 +3,7 @@ using HdrHistogram;
 
 namespace GrainDb.LoadTool.Measuring;
 
-/// <summary>What a run came to; written as JSON with these names in camel case (see README.md).</summary>
+/// <summary>What a run came to; written as JSON with these names in camel case.</summary>
 internal sealed record Report
 {
     /// <summary>Version of this tool with the commit that it was built from.</summary>
