@@ -14,4 +14,7 @@ public sealed class DuplicateValueException(string name, Key owner, string messa
 
     /// <summary>The key that has the value, or that the same refused write would have given it.</summary>
     public Key Owner { get; } = owner;
+
+    /// <summary>The key whose put was refused. In a write of several keys, it tells which one to leave out.</summary>
+    public Key Key { get; init; }
 }

@@ -1,6 +1,7 @@
 using GrainDb.Client.Core.Unique;
 using GrainDb.Client.Http;
 using GrainDb.Client.Unique;
+using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
 
@@ -33,6 +34,33 @@ public sealed partial class Keyspace<T>
     }
 
     /// <summary>
+    /// Reads the key that has a unique value. It needs no index, and sees every acknowledged write, whatever the level
+    /// of this keyspace's reads is. A value that was written without the rule is found only after
+    /// <see cref="VerifyUniqueAsync"/>.
+    /// </summary>
+    /// <param name="name">The name that <see cref="WithUnique"/> got.</param>
+    /// <param name="fields">
+    /// A value for each field of the rule, <b>as that field returns it</b>: in lower case, if the field makes it so.
+    /// </param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The entry; null if no key has the value, or if one of the fields is null.</returns>
+    /// <exception cref="ValueFormatException">The owner's value is no <typeparamref name="T"/>.</exception>
+    public Task<Entry<T>?> GetByUniqueAsync(
+        string name,
+        IReadOnlyList<object?> fields,
+        CancellationToken cancellationToken = default
+    )
+    {
+        var leaders = new Keyspace<Blob>(_transport, Name, new BlobFormat(), _session);
+        return FindUniqueAsync(
+            name,
+            fields,
+            key => leaders.ReadAsync(new(key.Bytes), cancellationToken),
+            cancellationToken
+        );
+    }
+
+    /// <summary>
     /// Reserves the values that were written without the rule, and deletes the reservations of values that no key has
     /// any more. Run it when the rule is new, and after an import or a recovery. Writers can go on meanwhile.
     /// </summary>
@@ -50,6 +78,30 @@ public sealed partial class Keyspace<T>
         var store = new HttpUniqueStore(_transport, cancellationToken);
         var duplicates = await new UniqueVerification(store, UniqueRule.Find(Rules, name)).RunAsync();
         return [.. duplicates.Select(each => (new Key(each.Key.Bytes), new Key(each.Owner.Bytes)))];
+    }
+
+    /// <summary>Finds the owner of a value with the caller's reads, which can be those of a transaction.</summary>
+    internal async Task<Entry<T>?> FindUniqueAsync(
+        string name,
+        IReadOnlyList<object?> fields,
+        Func<RawKey, Task<Entry<Blob>?>> read,
+        CancellationToken cancellationToken
+    )
+    {
+        var store = new HttpUniqueStore(_transport, cancellationToken);
+        var found = await UniqueLookup.FindAsync(
+            store,
+            UniqueRule.Find(Rules, name),
+            fields,
+            read,
+            HttpUniqueStore.ToRow
+        );
+        if (found?.Read is not { } entry)
+            return null;
+        return new(entry.Key, Format.Read(entry.Key, entry.Value), entry.Version, entry.ExpiresAt)
+        {
+            LeaseDigest = entry.LeaseDigest,
+        };
     }
 
     /// <summary>Returns null if the value needs no reservation.</summary>

@@ -66,6 +66,31 @@ public sealed class Transaction
     public Task<Entry<T>?> GetAsync<T>(Keyspace<T> keyspace, Key key, CancellationToken cancellationToken = default) =>
         ValueFormatException.AsReleasedAsync(ReadAsync(keyspace, key, cancellationToken));
 
+    /// <summary>Reads the key that has a unique value, as <see cref="Keyspace{T}.GetByUniqueAsync"/> does.</summary>
+    /// <typeparam name="T">Type of the value.</typeparam>
+    /// <param name="keyspace">The keyspace with the rule.</param>
+    /// <param name="name">The name that <see cref="Keyspace{T}.WithUnique"/> got.</param>
+    /// <param name="fields">
+    /// A value for each field of the rule, <b>as that field returns it</b>: in lower case, if the field makes it so.
+    /// </param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The entry; null if no key has the value, or if one of the fields is null.</returns>
+    public async Task<Entry<T>?> GetByUniqueAsync<T>(
+        Keyspace<T> keyspace,
+        string name,
+        IReadOnlyList<object?> fields,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        _session ??= keyspace.Session;
+
+        // Like a scan, it cannot name its keys beforehand, and must see all earlier writes, awaited or not.
+        return await _calls.ScanAsync(keyspace.Name, () =>
+            keyspace.FindUniqueAsync(name, fields, key => ReadForRuleAsync(key, cancellationToken), cancellationToken)
+        );
+    }
+
     /// <summary>Reads keys in their order.</summary>
     /// <typeparam name="T">Type of the values.</typeparam>
     /// <param name="keyspace">Their keyspace.</param>
@@ -276,17 +301,22 @@ public sealed class Transaction
     {
         var store = new HttpUniqueStore(_transport, cancellationToken);
         var reservations = await UniqueWrite.ReserveAsync(store, put, async key =>
-        {
-            var name = new QualifiedKey(key.Keyspace, new(key.Bytes));
-            NoteKey(name, isWritten: false);
-            var answer = await FetchAsync(name, cancellationToken);
-            return HttpUniqueStore.ToRow(store.KeyspaceOf(key).ReadEntry(name.Key, answer));
-        });
+            HttpUniqueStore.ToRow(await ReadForRuleAsync(key, cancellationToken))
+        );
         foreach (var (key, owner) in reservations)
         {
             var name = new QualifiedKey(key.Keyspace, new(key.Bytes));
             await KeepOrSendAsync(new(name, HttpUniqueStore.ToBlob(owner!), Ttl: null), cancellationToken);
         }
+    }
+
+    /// <summary>Reads a reservation or its owner, within a call that has its place in the order already.</summary>
+    private async Task<Entry<Blob>?> ReadForRuleAsync(RawKey key, CancellationToken cancellationToken)
+    {
+        var name = new QualifiedKey(key.Keyspace, new(key.Bytes));
+        NoteKey(name, isWritten: false);
+        var answer = await FetchAsync(name, cancellationToken);
+        return new HttpUniqueStore(_transport, cancellationToken).KeyspaceOf(key).ReadEntry(name.Key, answer);
     }
 
     private async Task KeepOrSendAsync(KeptWrites.Write write, CancellationToken cancellationToken)

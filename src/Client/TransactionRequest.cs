@@ -21,6 +21,9 @@ public sealed class TransactionRequest : IJsonOnDeserializing
 
     /// <summary>The puts and deletions (null), with the unique rules of their keyspace objects.</summary>
     private readonly List<(RawKey Key, Blob? Value, UniqueRule[] Rules)> _values = [];
+
+    /// <summary>The keys that it checks for one version, or for <see cref="UniquePut.Absent"/>.</summary>
+    private readonly List<(RawKey Key, string Version)> _expected = [];
     private Session? _firstSession;
     private bool _readsExactly;
     private bool _isFromJson;
@@ -64,7 +67,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     /// <param name="key">The key.</param>
     /// <param name="version">The version.</param>
     public TransactionRequest CheckVersion<T>(Keyspace<T> keyspace, Key key, string version) =>
-        Check(keyspace, key, json => json.WriteString("version"u8, version));
+        Check(keyspace, key, json => json.WriteString("version"u8, version), version);
 
     /// <summary>
     /// Checks that a lock is still held, so that the writes come before everything that a later holder does. If it is
@@ -84,7 +87,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     /// <param name="key">The key.</param>
     /// <param name="exists">Whether it must exist.</param>
     public TransactionRequest CheckExists<T>(Keyspace<T> keyspace, Key key, bool exists = true) =>
-        Check(keyspace, key, json => json.WriteBoolean("exists"u8, exists));
+        Check(keyspace, key, json => json.WriteBoolean("exists"u8, exists), exists ? null : UniquePut.Absent);
 
     /// <summary>Checks that a key's integer is at least a bound. A missing key counts as 0.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
@@ -221,6 +224,9 @@ public sealed class TransactionRequest : IJsonOnDeserializing
         {
             await UniqueWrite.RunAsync(store, puts, written, async plan =>
             {
+                // A second check of the same version would only count against the limit of checks.
+                foreach (var (key, version) in _expected)
+                    plan.LeaveOutCheck(key, version);
                 result = await SendOnceAsync(transport, store.ToRequest(plan), cancellationToken);
                 return result.IsCommitted || result.FailedChecks.Count > 0;
             });
@@ -306,9 +312,16 @@ public sealed class TransactionRequest : IJsonOnDeserializing
         }
     }
 
-    private TransactionRequest Check<T>(Keyspace<T> keyspace, Key key, Action<Utf8JsonWriter> condition)
+    private TransactionRequest Check<T>(
+        Keyspace<T> keyspace,
+        Key key,
+        Action<Utf8JsonWriter> condition,
+        string? expected = null
+    )
     {
         ArgumentNullException.ThrowIfNull(keyspace);
+        if (expected is not null)
+            _expected.Add((new(keyspace.Name, key.Bytes), expected));
         _firstSession ??= keyspace.Session;
         _checks.Add(json =>
         {

@@ -19,4 +19,11 @@ public sealed class DuplicateStateException(string name, GrainId owner, string m
     /// <summary>The grain that has the value; the default if its key has more than 1 000 bytes.</summary>
     [Id(1)]
     public GrainId Owner { get; } = owner;
+
+    /// <summary>
+    /// The grain whose write was refused; the default <see cref="GrainId"/> if its key has more than 1 000 bytes. Null
+    /// if the exception comes from a silo of 0.6.0.
+    /// </summary>
+    [Id(2)]
+    public GrainId? Grain { get; init; }
 }

@@ -37,6 +37,23 @@ public interface IGrainStateQueries
     Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default);
 
     /// <summary>
+    /// Reads the state that has a unique value. It needs no index, and works with every serializer. A state that was
+    /// written without the rule is found only after <see cref="VerifyUniqueAsync"/>.
+    /// </summary>
+    /// <typeparam name="TState">Type of the state, as the rule has it.</typeparam>
+    /// <param name="name">The name that <see cref="GrainDbStorageOptions.AddUnique"/> got.</param>
+    /// <param name="fields">
+    /// A value for each field of the rule, <b>as that field returns it</b>: in lower case, if the field makes it so.
+    /// </param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The grain with its state; null if no state has the value, or if one of the fields is null.</returns>
+    Task<StoredState<TState>?> GetByUniqueAsync<TState>(
+        string name,
+        IReadOnlyList<object?> fields,
+        CancellationToken cancellationToken = default
+    ) => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetByUniqueAsync)}.");
+
+    /// <summary>
     /// Reserves the values of states that were written without a unique rule, and deletes the reservations of values
     /// that no state has any more. Run it when the rule is new, and after a migration or a recovery. Grains can write
     /// meanwhile.

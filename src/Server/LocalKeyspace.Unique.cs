@@ -36,6 +36,28 @@ public sealed partial class LocalKeyspace<T>
     }
 
     /// <summary>
+    /// Reads the key that has a unique value. It needs no index, and sees every acknowledged write. A value that was
+    /// written without the rule is found only after <see cref="VerifyUniqueAsync"/>.
+    /// </summary>
+    /// <param name="name">The name that <see cref="WithUnique"/> got.</param>
+    /// <param name="fields">
+    /// A value for each field of the rule, <b>as that field returns it</b>: in lower case, if the field makes it so.
+    /// </param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The entry; null if no key has the value, or if one of the fields is null.</returns>
+    public Task<LocalEntry<T>?> GetByUniqueAsync(
+        string name,
+        IReadOnlyList<object?> fields,
+        CancellationToken cancellationToken = default
+    ) =>
+        FindUniqueAsync(
+            name,
+            fields,
+            key => _node.ReadAsync(Name, key.Bytes.ToArray(), cancellationToken).AsTask(),
+            cancellationToken
+        );
+
+    /// <summary>
     /// Reserves the values that were written without the rule, and deletes the reservations of values that no key has
     /// any more. Run it when the rule is new, and after an import or a recovery. Writers can go on meanwhile.
     /// </summary>
@@ -52,6 +74,25 @@ public sealed partial class LocalKeyspace<T>
         var store = new NodeUniqueStore(_node, cancellationToken);
         var duplicates = await new UniqueVerification(store, UniqueRule.Find(Rules, name)).RunAsync();
         return [.. duplicates.Select(each => (each.Key.Text, each.Owner.Text))];
+    }
+
+    /// <summary>Finds the owner of a value with the caller's reads, which can be those of a transaction.</summary>
+    internal async Task<LocalEntry<T>?> FindUniqueAsync(
+        string name,
+        IReadOnlyList<object?> fields,
+        Func<RawKey, Task<ReadResult>> read,
+        CancellationToken cancellationToken
+    )
+    {
+        var store = new NodeUniqueStore(_node, cancellationToken);
+        var found = await UniqueLookup.FindAsync(
+            store,
+            UniqueRule.Find(Rules, name),
+            fields,
+            read,
+            NodeUniqueStore.ToRow
+        );
+        return found is var (owner, result) ? Format.Read(KeyText.Decode(owner.Bytes), result) : null;
     }
 
     /// <summary>Returns null for a deletion, and for a value that needs no reservation.</summary>

@@ -45,6 +45,24 @@ public sealed class LocalTransaction
         );
     }
 
+    /// <summary>
+    /// Reads the key that has a unique value, as <see cref="LocalKeyspace{T}.GetByUniqueAsync"/> does. Returns null if
+    /// no key has it.
+    /// </summary>
+    public async Task<LocalEntry<T>?> GetByUniqueAsync<T>(
+        LocalKeyspace<T> keyspace,
+        string name,
+        IReadOnlyList<object?> fields
+    )
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+
+        // Like a scan, it cannot name its keys beforehand, and must see all earlier writes, awaited or not.
+        return await _calls.ScanAsync(keyspace.Name, () =>
+            keyspace.FindUniqueAsync(name, fields, FetchAsync, _cancellation)
+        );
+    }
+
     /// <summary>Reads the keys with a prefix.</summary>
     public async IAsyncEnumerable<LocalEntry<T>> ScanAsync<T>(LocalKeyspace<T> keyspace, string prefix = "")
     {
@@ -181,6 +199,8 @@ public sealed class LocalTransaction
             keyspace.Format.Read(key, await FetchAsync(keyspace.Name, key))
         );
 
+    private Task<ReadResult> FetchAsync(RawKey key) => FetchAsync(key.Keyspace, key.Text, key.Bytes.ToArray());
+
     private async Task<ReadResult> FetchAsync(string keyspace, string key) =>
         await FetchAsync(keyspace, key, KeyText.Encode(key));
 
@@ -222,7 +242,7 @@ public sealed class LocalTransaction
     private async Task PutUniqueAsync(UniquePut put, KeyWrite write)
     {
         var reservations = await UniqueWrite.ReserveAsync(new NodeUniqueStore(_node, _cancellation), put, async key =>
-            NodeUniqueStore.ToRow(await FetchAsync(key.Keyspace, key.Text, key.Bytes.ToArray()))
+            NodeUniqueStore.ToRow(await FetchAsync(key))
         );
         await SendAsync(put.Key.Keyspace, write);
         foreach (var (key, owner) in reservations)

@@ -62,24 +62,44 @@ public sealed class UniqueStateTests(Hosts hosts)
         await ada.ClearAsync();
 
         Assert.Equal(("email", ada.GetGrainId()), (refusal.Name, refusal.Owner));
+        Assert.Equal(eve.GetGrainId(), refusal.Grain);
         Assert.Equal(3, await eve.WriteAsync(_email));
         await eve.WriteAsync(NewName());
         await ada.WriteAsync(_email);
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_grain_is_found_by_its_value_as_long_as_it_has_it(Way way)
+    {
+        var (ada, queries) = (hosts.Grain<IMemberGrain>(way), hosts[way].GetRequiredService<IGrainStateQueries>());
+        await ada.WriteAsync(_email);
+        var stored = new GrainState<Member>(new());
+        await hosts[way].GetRequiredService<IGrainStorage>().ReadStateAsync("member", ada.GetGrainId(), stored, Token);
+
+        var found = await queries.GetByUniqueAsync<Member>("email", [_email], Token);
+        await ada.ClearAsync();
+
+        Assert.Equal((ada.GetGrainId(), _email, stored.ETag), (found!.Id, found.State.Email, found.ETag));
+        Assert.Null(await queries.GetByUniqueAsync<Member>("email", [_email], Token));
+        await Assert.ThrowsAsync<ArgumentException>(() => queries.GetByUniqueAsync<Note>("email", [_email], Token));
     }
 
     [Fact]
     public void The_refusals_of_a_state_and_of_a_silo_reach_a_caller_in_another_process()
     {
         var serializer = hosts[Way.OwnNode].GetRequiredService<Orleans.Serialization.Serializer>();
-        var owner = GrainId.Create("member", "ada");
+        var (owner, refused) = (GrainId.Create("member", "ada"), GrainId.Create("member", "eve"));
 
-        var state = Assert.IsType<DuplicateStateException>(Send(new DuplicateStateException("email", owner, "taken")));
+        var state = Assert.IsType<DuplicateStateException>(
+            Send(new DuplicateStateException("email", owner, "taken") { Grain = refused })
+        );
         var key = Assert.IsType<Interfaces.Values.DuplicateValueException>(
-            Send(new Interfaces.Values.DuplicateValueException("email", "users/ada", "taken"))
+            Send(new Interfaces.Values.DuplicateValueException("email", "users/ada", "taken") { Key = "users/eve" })
         );
 
         Assert.Equal(("email", owner, "taken"), (state.Name, state.Owner, state.Message));
         Assert.Equal(("email", "users/ada", "taken"), (key.Name, key.Owner, key.Message));
+        Assert.Equal((refused, "users/eve"), (state.Grain, key.Key));
 
         Exception? Send(Exception exception) =>
             serializer.Deserialize<Exception>(serializer.SerializeToArray(exception));

@@ -68,6 +68,6 @@ internal sealed class HttpUniqueStore(Transport transport, CancellationToken can
             new Failure(code, Outcome.NotApplied, detail) { Keys = [new(key.Keyspace, new(key.Bytes))] }
         );
 
-    public Exception Duplicate(UniqueRule rule, RawKey owner, string message) =>
-        new DuplicateValueException(rule.Name, new(owner.Bytes), message);
+    public Exception Duplicate(UniqueValue refused, RawKey owner, string message) =>
+        new DuplicateValueException(refused.Rule.Name, new(owner.Bytes), message) { Key = new(refused.Key.Bytes) };
 }

@@ -18,4 +18,11 @@ public sealed class DuplicateValueException(string name, string owner, string me
     /// <summary>The key that has the value, or that the same refused write would have given it.</summary>
     [Id(1)]
     public string Owner { get; } = owner;
+
+    /// <summary>
+    /// The key whose put was refused. In a write of several keys, it tells which one to leave out. Null if the
+    /// exception comes from a silo of 0.6.0.
+    /// </summary>
+    [Id(2)]
+    public string? Key { get; init; }
 }

@@ -64,6 +64,6 @@ internal sealed class RowUniqueStore(RowTable table, CancellationToken cancellat
             ErrorText.Message(detail, code, Outcome.NotApplied, [key])
         );
 
-    public Exception Duplicate(UniqueRule rule, RawKey owner, string message) =>
-        new DuplicateStateException(rule.Name, GrainOf(owner), message);
+    public Exception Duplicate(UniqueValue refused, RawKey owner, string message) =>
+        new DuplicateStateException(refused.Rule.Name, GrainOf(owner), message) { Grain = GrainOf(refused.Key) };
 }

@@ -112,6 +112,12 @@ internal sealed class StateQueries(
     public Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>
         states.Table.DeleteIndexAsync(IndexName(name), cancellationToken);
 
+    public Task<StoredState<TState>?> GetByUniqueAsync<TState>(
+        string name,
+        IReadOnlyList<object?> fields,
+        CancellationToken cancellationToken = default
+    ) => services.GetRequiredKeyedService<UniqueStates>(storage).FindAsync<TState>(name, fields, cancellationToken);
+
     public Task<IReadOnlyList<(GrainId Grain, GrainId Owner)>> VerifyUniqueAsync(
         string name,
         CancellationToken cancellationToken = default

@@ -51,6 +51,33 @@ internal sealed class UniqueStates(
         return version;
     }
 
+    public async Task<StoredState<TState>?> FindAsync<TState>(
+        string name,
+        IReadOnlyList<object?> fields,
+        CancellationToken cancellationToken
+    )
+    {
+        var rule = UniqueRule.Find(_rules.Value, name);
+        var bound = declared.First(each => each.Name == name).State;
+        if (bound != typeof(TState))
+            throw new ArgumentException(
+                $"The unique rule '{name}' binds states of the type {bound.Name}, and not {typeof(TState).Name}.",
+                nameof(name)
+            );
+        var store = new RowUniqueStore(states.Table, cancellationToken);
+        var found = await UniqueLookup.FindAsync(store, rule, fields, ReadAsync, row => row);
+        if (found is not (var owner, { } stored))
+            return null;
+        return new()
+        {
+            Id = RowUniqueStore.GrainOf(owner),
+            State = states.Decode<TState>(new(stored.Value.Bytes, stored.Value.MediaType))!,
+            ETag = stored.Version,
+        };
+
+        async Task<RawRow?> ReadAsync(RawKey key) => (await store.ReadAsync([key]))[0];
+    }
+
     public async Task<IReadOnlyList<(GrainId Grain, GrainId Owner)>> VerifyAsync(
         string name,
         CancellationToken cancellationToken

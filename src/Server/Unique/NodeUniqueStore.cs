@@ -95,8 +95,8 @@ internal sealed class NodeUniqueStore(NodeAccess node, CancellationToken cancell
             }
         );
 
-    public Exception Duplicate(UniqueRule rule, RawKey owner, string message) =>
-        new DuplicateValueException(rule.Name, owner.Text, message);
+    public Exception Duplicate(UniqueValue refused, RawKey owner, string message) =>
+        new DuplicateValueException(refused.Rule.Name, owner.Text, message) { Key = refused.Key.Text };
 
     private LocalKeyspace<byte[]> KeyspaceOf(RawKey key) => new LocalDatabase(node).Keyspace(key.Keyspace);
 }

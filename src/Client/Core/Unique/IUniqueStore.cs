@@ -26,5 +26,5 @@ internal interface IUniqueStore
     Exception Refusal(string code, string detail, RawKey key);
 
     /// <summary>The caller's class named <c>DuplicateValueException</c>.</summary>
-    Exception Duplicate(UniqueRule rule, RawKey owner, string message);
+    Exception Duplicate(UniqueValue refused, RawKey owner, string message);
 }

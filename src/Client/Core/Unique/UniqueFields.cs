@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Unicode;
 using GrainDb.Client.Core.Values;
 
 namespace GrainDb.Client.Core.Unique;
@@ -22,12 +23,12 @@ internal static class UniqueFields
 
     /// <summary>Returns null if a field is null.</summary>
     /// <exception cref="NotSupportedException">A field has a type without a fixed text.</exception>
-    public static string? Digest(string rule, object?[] fields)
+    public static string? Digest(string rule, IReadOnlyList<object?> fields)
     {
-        if (Array.Exists(fields, field => field is null))
+        if (fields.Any(field => field is null))
             return null;
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        for (var i = 0; i < fields.Length; i++)
+        for (var i = 0; i < fields.Count; i++)
         {
             if (i > 0)
                 hash.AppendData([Separator]);
@@ -42,6 +43,11 @@ internal static class UniqueFields
         field switch
         {
             string text => text,
+            Key key when Utf8.IsValid(key.Bytes.Span) => key.ToString(),
+            Key => throw new NotSupportedException(
+                $"A field of the unique rule '{rule}' is a Key that is not UTF-8, so it has no text of its own. "
+                    + "Write the field as Convert.ToHexString(key.Bytes.Span)."
+            ),
             bool flag => flag ? "true" : "false",
             char or Guid or sbyte or byte or short or ushort or int or uint or long or ulong => Format(field, null),
             Enum => Format(field, "D"),
@@ -51,8 +57,8 @@ internal static class UniqueFields
             DateTime time => Format(time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time, "O"),
             _ => throw new NotSupportedException(
                 $"A field of the unique rule '{rule}' is a {ValueJson.NameOf(field.GetType())}. A field must be text, "
-                    + "an integer, a decimal, a bool, an enum, a Guid, a date or a time. Give its members as fields "
-                    + "of their own, or turn it into text."
+                    + "a Key, an integer, a decimal, a bool, an enum, a Guid, a date or a time. Give its members as "
+                    + "fields of their own, or turn it into text."
             ),
         };
 

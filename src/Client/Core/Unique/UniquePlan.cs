@@ -72,13 +72,11 @@ internal sealed class UniquePlan(IUniqueStore store, Func<RawKey, Task<RawRow?>>
         });
 
     /// <summary>The key that a loaded reservation names; null if there is none, or its value is no key.</summary>
-    public RawKey? OwnerOf(RawKey reservation) =>
-        _rows[reservation] is { Value.Bytes: { Length: > 0 and <= MaxKeyBytes } owner }
-            ? reservation with
-            {
-                Bytes = owner,
-            }
-            : null;
+    public RawKey? OwnerOf(RawKey reservation) => OwnerOf(reservation, _rows[reservation]);
+
+    /// <summary>The key that a reservation names; null if there is none, or its value is no key.</summary>
+    public static RawKey? OwnerOf(RawKey reservation, RawRow? row) =>
+        row is { Value.Bytes: { Length: > 0 and <= MaxKeyBytes } owner } ? reservation with { Bytes = owner } : null;
 
     /// <summary>
     /// Whether the reservation counts, because its owner has the value. An owner that the rule cannot judge is an
@@ -98,6 +96,13 @@ internal sealed class UniquePlan(IUniqueStore store, Func<RawKey, Task<RawRow?>>
 
     /// <summary>Requires that a loaded key is still as it was read.</summary>
     public void Check(RawKey key) => Checks[key] = _rows[key]?.Version;
+
+    /// <summary>Leaves a key's check to the caller, if the caller requires the very version that was read.</summary>
+    public void LeaveOutCheck(RawKey key, string expected)
+    {
+        if (Checks.TryGetValue(key, out var version) && UniquePut.IsExpected(version, expected))
+            Checks.Remove(key);
+    }
 
     /// <summary>Requires that a loaded reservation is still as it was read, and so its owner if loaded.</summary>
     public void CheckReservation(RawKey reservation)

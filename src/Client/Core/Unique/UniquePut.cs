@@ -34,8 +34,11 @@ internal sealed record UniquePut(RawKey Key, IReadOnlyList<UniqueValue> Values)
         return values.Count > 0 ? new(key, values) : null;
     }
 
-    public bool Allows(RawRow? found) =>
-        Expected is null || string.Equals(Expected, found?.Version ?? Absent, StringComparison.OrdinalIgnoreCase);
+    /// <summary>Whether a key's version, which is null if it does not exist, meets a caller's condition.</summary>
+    public static bool IsExpected(string? version, string expected) =>
+        string.Equals(expected, version ?? Absent, StringComparison.OrdinalIgnoreCase);
+
+    public bool Allows(RawRow? found) => Expected is null || IsExpected(found?.Version, Expected);
 
     /// <summary>The values that the key has already, and cannot lose while it has the version that was found.</summary>
     public IReadOnlyList<UniqueValue> KeptBy(RawRow? found)

@@ -16,6 +16,7 @@ internal sealed class UniqueRule
     );
 
     private readonly byte[] _suffix;
+    private readonly int _fieldCount;
     private readonly Func<RawKey, RawValue, object?[]?> _fieldsOf;
 
     private UniqueRule(
@@ -23,10 +24,12 @@ internal sealed class UniqueRule
         RawKey prefix,
         string suffix,
         string root,
+        int fieldCount,
         Func<RawKey, RawValue, object?[]?> fieldsOf
     )
     {
         (Name, Prefix, _suffix, _fieldsOf) = (name, prefix, Encoding.UTF8.GetBytes(suffix), fieldsOf);
+        _fieldCount = fieldCount;
         Reservations = prefix with { Bytes = Encoding.UTF8.GetBytes($"{root}{name}/") };
     }
 
@@ -72,7 +75,7 @@ internal sealed class UniqueRule
     )
     {
         var own = CheckArguments(name, fields);
-        return new(name, prefix, suffix, root, (key, stored) =>
+        return new(name, prefix, suffix, root, own.Length, (key, stored) =>
         {
             if (decode(key, stored) is not T value)
                 return null;
@@ -136,10 +139,19 @@ internal sealed class UniqueRule
 
     /// <summary>The key that reserves a value; null if the value or one of its fields is null.</summary>
     public RawKey? ReservationOf(RawKey key, RawValue value) =>
-        _fieldsOf(key, value) is { } fields && UniqueFields.Digest(Name, fields) is { } digest
-            ? Reservations with
-            {
-                Bytes = (byte[])[.. Reservations.Bytes.Span, .. Encoding.ASCII.GetBytes(digest)],
-            }
-            : null;
+        _fieldsOf(key, value) is { } fields ? ReservationOf(fields) : null;
+
+    /// <summary>The key that reserves the values of the fields; null if one of them is null.</summary>
+    public RawKey? ReservationOf(IReadOnlyList<object?> fields)
+    {
+        ArgumentNullException.ThrowIfNull(fields);
+        if (fields.Count != _fieldCount)
+            throw new ArgumentException(
+                $"The unique rule '{Name}' needs a value for each of its fields: {_fieldCount}, not {fields.Count}.",
+                nameof(fields)
+            );
+        if (UniqueFields.Digest(Name, fields) is not { } digest)
+            return null;
+        return Reservations with { Bytes = (byte[])[.. Reservations.Bytes.Span, .. Encoding.ASCII.GetBytes(digest)] };
+    }
 }

@@ -68,7 +68,22 @@ internal static class UniqueWrite
     )
     {
         var plan = new UniquePlan(store, read);
-        await ReserveAsync(store, plan, put.Values, NoWrites);
+        await LoadRivalsAsync(plan, put.Values, NoWrites);
+        foreach (var value in put.Values)
+        {
+            if (LiveRivalOf(plan, value, NoWrites) is not { } rival)
+            {
+                plan.Reserve(value);
+                continue;
+            }
+
+            // A duplicate from before the rule may stay. The transaction writes the key, so it conflicts with every
+            // change by which the key could lose the value after this read.
+            await plan.LoadAsync([put.Key]);
+            if (!put.KeptBy(plan[put.Key]).Contains(value))
+                throw Duplicate(store, value, rival, "has the same");
+        }
+
         return plan.Writes;
     }
 
@@ -114,25 +129,48 @@ internal static class UniqueWrite
         IReadOnlyDictionary<RawKey, RawValue?> written
     )
     {
-        await plan.LoadReservationsAsync(values);
-        await plan.LoadAsync(values.Select(RivalOf).OfType<RawKey>().Where(rival => !written.ContainsKey(rival)));
+        await LoadRivalsAsync(plan, values, written);
         foreach (var value in values)
         {
-            if (RivalOf(value) is { } rival && UniquePlan.IsAlive(value.Rule, value.Reservation, rival, ValueOf(rival)))
+            if (LiveRivalOf(plan, value, written) is { } rival)
                 throw Duplicate(store, value, rival, "has the same");
             plan.Reserve(value);
         }
+    }
 
-        RawKey? RivalOf(UniqueValue value) =>
-            plan.OwnerOf(value.Reservation) is { } owner && owner != value.Key ? owner : null;
+    /// <summary>Reads the values' reservations, and their rivals unless the commit writes those.</summary>
+    private static async Task LoadRivalsAsync(
+        UniquePlan plan,
+        IReadOnlyList<UniqueValue> values,
+        IReadOnlyDictionary<RawKey, RawValue?> written
+    )
+    {
+        await plan.LoadReservationsAsync(values);
+        var rivals = values.Select(value => RivalOf(plan, value)).OfType<RawKey>();
+        await plan.LoadAsync(rivals.Where(rival => !written.ContainsKey(rival)));
+    }
 
-        RawValue? ValueOf(RawKey key) => written.TryGetValue(key, out var value) ? value : plan[key]?.Value;
+    /// <summary>The other key that the value's reservation names; null if there is none.</summary>
+    private static RawKey? RivalOf(UniquePlan plan, UniqueValue value) =>
+        plan.OwnerOf(value.Reservation) is { } owner && owner != value.Key ? owner : null;
+
+    /// <summary>The rival, if it still has the value after the commit's writes.</summary>
+    private static RawKey? LiveRivalOf(
+        UniquePlan plan,
+        UniqueValue value,
+        IReadOnlyDictionary<RawKey, RawValue?> written
+    )
+    {
+        if (RivalOf(plan, value) is not { } rival)
+            return null;
+        var stored = written.TryGetValue(rival, out var put) ? put : plan[rival]?.Value;
+        return UniquePlan.IsAlive(value.Rule, value.Reservation, rival, stored) ? rival : null;
     }
 
     /// <summary>The message leaves the value out, because it is often personal and messages go into logs.</summary>
     private static Exception Duplicate(IUniqueStore store, UniqueValue value, RawKey owner, string has) =>
         store.Duplicate(
-            value.Rule,
+            value,
             owner,
             $"The unique rule '{value.Rule.Name}' refuses the value of {value.Key}, because "
                 + $"{ErrorText.Quote(owner.Bytes.Span)} {has}."

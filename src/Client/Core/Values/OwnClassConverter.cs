@@ -18,15 +18,28 @@ internal sealed class OwnClassConverter<T>(ReflectedTypes types, JsonTypeInfo<T>
     private readonly Subclasses _subclasses = new(typeof(T));
     private readonly ConcurrentDictionary<Type, JsonTypeInfo> _named = new();
 
+    /// <summary>
+    /// Whether <c>$type</c> can be in the extension data of a <typeparamref name="T"/>. A program that lacks the class
+    /// keeps it there, and writes it after the members that it knows.
+    /// </summary>
+    private readonly bool _keepsName =
+        declared.Properties.Any(member => member.IsExtensionData) && !HasTypeMember(declared);
+
     public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
     {
         var own = value.GetType();
         while (own.Assembly.IsDynamic && own != typeof(T) && own.BaseType is { } proxied)
             own = proxied; // no reader could find the class of a proxy
         if (own == typeof(T) || ReflectedTypes.IsOfFramework(own))
+        {
             JsonSerializer.Serialize(writer, value, declared);
-        else
-            JsonSerializer.Serialize(writer, value, _named.GetOrAdd(own, Describe));
+            return;
+        }
+
+        // The trial read cannot tell this name from one that the extension data has kept, which it must let pass.
+        if (_keepsName && _subclasses.Find(Subclasses.NameOf(own)) is null)
+            throw NotFound(Subclasses.NameOf(own));
+        JsonSerializer.Serialize(writer, value, _named.GetOrAdd(own, Describe));
     }
 
     public override T? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
@@ -34,22 +47,28 @@ internal sealed class OwnClassConverter<T>(ReflectedTypes types, JsonTypeInfo<T>
         var name = PeekName(reader);
         if (name is not null && _subclasses.Find(name) is { } own)
             return (T?)JsonSerializer.Deserialize(ref reader, _named.GetOrAdd(own, Describe));
-        if (name is not null && types.IsTrial && !HasTypeMember(declared))
-            throw new NotSupportedException(
-                $"A read would not find the class {name} below {ValueJson.NameOf(typeof(T))}. Declare it as that class."
-            );
+        if (name is not null && types.IsTrial && !_keepsName && !HasTypeMember(declared))
+            throw NotFound(name);
         return JsonSerializer.Deserialize(ref reader, declared);
     }
 
-    private static string? PeekName(Utf8JsonReader reader) =>
-        reader.TokenType == JsonTokenType.StartObject
-        && reader.Read()
-        && reader.TokenType == JsonTokenType.PropertyName
-        && reader.ValueTextEquals(Subclasses.TypeMember)
-        && reader.Read()
-        && reader.TokenType == JsonTokenType.String
-            ? reader.GetString()
-            : null;
+    private static NotSupportedException NotFound(string name) =>
+        new($"A read would not find the class {name} below {ValueJson.NameOf(typeof(T))}. Declare it as that class.");
+
+    private string? PeekName(Utf8JsonReader reader)
+    {
+        if (reader.TokenType != JsonTokenType.StartObject)
+            return null;
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            if (reader.ValueTextEquals(Subclasses.TypeMember))
+                return reader.Read() && reader.TokenType == JsonTokenType.String ? reader.GetString() : null;
+            if (!_keepsName || !reader.TrySkip())
+                break;
+        }
+
+        return null;
+    }
 
     private static bool HasTypeMember(JsonTypeInfo type) =>
         type.Properties.Any(member => member.Name == Subclasses.TypeMember);

@@ -29,6 +29,10 @@ public sealed class UniqueGuideTests(ClusterFixture fixture)
             Console.WriteLine($"{duplicate.Owner} has this {duplicate.Name}"); // prints: users/ada has this email
         }
 
+        var typed = "Ada@Example.org";
+        var found = await users.GetByUniqueAsync("email", [typed.ToLowerInvariant()]);
+        Console.WriteLine(found?.Key); // prints: users/ada
+
         var players = users.WithUnique("shirt", "users/", [u => u.Team, u => u.Number]);
         await players.PutAsync("users/bob", new User("bob@example.org", "red", 10));
         await players.PutAsync("users/dan", new User("dan@example.org", "blue", 10));
@@ -45,6 +49,26 @@ public sealed class UniqueGuideTests(ClusterFixture fixture)
                 .Put(users, "users/ada", new User("fay@example.org"))
                 .Put(users, "users/fay", new User("ada@example.org"))
         );
+
+        List<(Key Key, User Value)> rows =
+        [
+            ("users/hal", new("hal@example.org")),
+            ("users/ivy", new("BOB@example.org")),
+        ];
+        while (true)
+        {
+            try
+            {
+                await users.PutManyAsync(rows);
+                break;
+            }
+            catch (DuplicateValueException duplicate)
+            {
+                Console.WriteLine($"left out {duplicate.Key}"); // prints: left out users/ivy
+                rows.RemoveRange(0, (int)(long)duplicate.Data["Stored"]!);
+                rows.RemoveAll(row => row.Key == duplicate.Key);
+            }
+        }
 
         await db.Keyspace<User>("default").PutAsync("users/old", new User("ada@example.org")); // without the rule
 

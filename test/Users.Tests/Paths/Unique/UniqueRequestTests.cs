@@ -180,6 +180,60 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
     }
 
     [Fact]
+    public async Task A_lookup_costs_two_reads_and_follows_a_value_that_changes_its_owner_between_them()
+    {
+        await _users.PutAsync("ada", Ada);
+        Assert.Equal(["GET", "GET"], await RequestsOfAsync(() => _users.FindAsync("email", Ada.Email)));
+        _handler.Around = async (request, send) =>
+        {
+            if (request.RequestUri!.AbsolutePath.EndsWith("%2Fada", StringComparison.Ordinal))
+                await Open(Way.TestCluster).PutManyAsync(("ada", Bob), ("eve", Ada));
+            return await send();
+        };
+
+        Assert.Equal(new Key("eve"), (await _users.FindAsync("email", Ada.Email))?.Key);
+    }
+
+    [Fact, OnlyInCi]
+    public async Task A_request_that_checks_the_versions_of_its_puts_can_have_a_thousand()
+    {
+        await _users.PutManyAsync([.. Enumerable.Range(0, 1000).Select(each => ($"{each}", new User($"{each}@")))]);
+        var request = new TransactionRequest();
+        await foreach (var found in _users.Own.ScanAsync(KeyRange.Prefix(_users.Prefix)).WithCancellation(Ending))
+            request
+                .CheckVersion(_users.Own, found.Key, found.Version)
+                .Put(_users.Own, found.Key, found.Value with { Visits = 1 });
+
+        Assert.True((await _db.TransactAsync(request, Ending)).IsCommitted);
+    }
+
+    [Fact]
+    public async Task A_rule_keeps_its_check_of_a_key_that_the_request_checks_for_something_else()
+    {
+        await _users.PutAsync("ada", Ada);
+        var request = new TransactionRequest().CheckExists(_users.Own, KeyOf("ada")).Put(_users.Own, KeyOf("ada"), Ada);
+        BeforeFirstWrite(() => Open(Way.Client).PutManyAsync(("ada", Bob), ("eve", Ada)));
+
+        Assert.Equal("eve", await _users.RefuserOfAsync(() => _db.TransactAsync(request, Ending)));
+    }
+
+    [Fact]
+    public async Task A_rule_keeps_its_check_if_the_request_expects_another_state_than_the_rule_has_read()
+    {
+        await _users.PutAsync("ada", Ada);
+        var request = new TransactionRequest()
+            .CheckExists(_users.Own, KeyOf("ada"), exists: false)
+            .Put(_users.Own, KeyOf("ada"), Ada);
+        BeforeFirstWrite(async () =>
+        {
+            await DeleteAsync("ada");
+            await Open(Way.Client).PutAsync("eve", Ada);
+        });
+
+        Assert.Equal("eve", await _users.RefuserOfAsync(() => _db.TransactAsync(request, Ending)));
+    }
+
+    [Fact]
     public async Task Every_view_keeps_the_rule_and_it_binds_only_its_prefix()
     {
         await _users.PutAsync("ada", Ada);

@@ -149,7 +149,8 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
         );
         await Unbound.PutManyAsync(Rows("same"));
 
-        Assert.Equal(($"{users.Prefix}new699", 200L), (users.DuplicateOf(refusal)?.Owner, refusal.Data["Stored"]));
+        Assert.Equal((users.Email, $"{users.Prefix}new699", $"{users.Prefix}x699"), users.DuplicateOf(refusal));
+        Assert.Equal(200L, refusal.Data["Stored"]);
         Assert.Equal(700, (await users.VerifyAsync("email")).Count());
     }
 
@@ -251,6 +252,45 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
     }
 
     [Theory, MemberData(nameof(Ways))]
+    public async Task A_transaction_can_keep_a_duplicate_from_before_the_rule_unless_its_key_expires(Way way)
+    {
+        var users = Open(way).With("nick", user => user.Nick);
+        await Unbound.PutManyAsync(("1", Ada), ("2", Ada), ("3", Bob));
+        await Unbound.PutAsync("4", Ada, TimeSpan.FromHours(1));
+        await users.VerifyAsync("email");
+
+        await users.TransactAsync(async put =>
+        {
+            await put("2", Ada with { Visits = 1 });
+            await put("2", Ada with { Nick = "two" });
+        });
+
+        Assert.Equal(new Key("1"), (await users.FindAsync("email", Ada.Email))?.Key);
+        Assert.Equal(new Key("2"), (await users.FindAsync("nick", "two"))?.Key);
+        foreach (var id in new[] { "3", "4", "5" })
+            Assert.Equal("1", await users.RefuserOfAsync(() => users.TransactAsync(put => put(id, Ada))));
+    }
+
+    [Theory, MemberData(nameof(Ways))]
+    public async Task A_transaction_does_not_bring_back_a_duplicate_that_was_corrected_meanwhile(Way way)
+    {
+        var (users, attempts) = (Open(way), 0);
+        await Unbound.PutManyAsync(("1", Ada), ("2", Ada));
+        await users.VerifyAsync("email");
+
+        var refuser = await users.RefuserOfAsync(() =>
+            users.TransactAsync(async put =>
+            {
+                await put("2", Ada with { Visits = 1 });
+                if (attempts++ == 0)
+                    await users.PutAsync("2", Bob);
+            })
+        );
+
+        Assert.Equal(("1", 1, "1:ada 2:bob"), (refuser, attempts, await ListAsync()));
+    }
+
+    [Theory, MemberData(nameof(Ways))]
     public async Task Verifying_leaves_other_keys_beside_the_reservations_alone(Way way)
     {
         await Unbound.Own.PutAsync($"unique/{Unbound.Email}/ada@example.org", Ada, null, Ending);
@@ -296,6 +336,9 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
         Assert.Throws<ArgumentException>("fields", () => Bare(way).With("none"));
         await Assert.ThrowsAsync<ArgumentException>("name", () => Open(way).VerifyAsync("other"));
         await Assert.ThrowsAsync<NotSupportedException>(() => Bare(way).With("whole", user => user).PutAsync("1", Ada));
+        await Assert.ThrowsAsync<NotSupportedException>(() =>
+            Bare(way).With("bytes", _ => new Key(new byte[] { 0xff })).PutAsync("1", Ada)
+        );
         var failed = await Assert.ThrowsAsync<InvalidOperationException>(() =>
             Bare(way).With("nick", user => user.Nick!.Trim()).PutAsync("1", Ada)
         );
@@ -322,7 +365,8 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
                 _ => local.UtcDateTime.ToLocalTime(),
                 _ => local.DateTime,
                 _ => new DateOnly(2027, 1, 4),
-                _ => new TimeOnly(9, 30)
+                _ => new TimeOnly(9, 30),
+                _ => new Key("users/ä")
             )
             .PutAsync("ada", Ada);
         string[] texts =
@@ -339,6 +383,7 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
             "2027-01-04T10:00:00.0000000",
             "2027-01-04",
             "09:30:00.0000000",
+            "users/ä",
         ];
         var all = texts.SelectMany(text => (byte[])[0xff, .. System.Text.Encoding.UTF8.GetBytes(text)]).Skip(1);
 

@@ -46,6 +46,12 @@ public abstract class Users(string test)
 
     public abstract Task TransactAsync(Func<PutInTransaction, Task> work);
 
+    /// <summary>The entry that has a value of a rule, without the prefix of its key.</summary>
+    public abstract Task<Entry<User>?> FindAsync(string rule, params object?[] fields);
+
+    /// <summary>The id that has an address in a transaction, after puts that it does not await.</summary>
+    public abstract Task<string?> FindAfterAsync(string email, params (string Id, User User)[] puts);
+
     /// <summary>Stores a user with <c>UpdateAsync</c> in a new lease.</summary>
     public abstract Task<(IAsyncDisposable Lease, string? Digest)> LeaseAsync(string id, User user);
 
@@ -53,7 +59,7 @@ public abstract class Users(string test)
     public abstract Task<IEnumerable<string>> VerifyAsync(string name);
 
     /// <summary>Null unless this path throws the exception for a duplicate.</summary>
-    public abstract (string Name, string Owner)? DuplicateOf(Exception exception);
+    public abstract (string Name, string Owner, string? Key)? DuplicateOf(Exception exception);
 
     public string NameOf(string rule) => $"{rule}-{test}";
 
@@ -67,10 +73,12 @@ public abstract class Users(string test)
             await write();
             return null;
         }
-        catch (Exception exception) when (DuplicateOf(exception) is var (name, owner))
+        catch (Exception exception) when (DuplicateOf(exception) is var (name, owner, key))
         {
             Assert.Equal(NameOf(rule), name);
             Assert.Contains($"'{owner}'", exception.Message, StringComparison.Ordinal);
+            Assert.Contains($"'{key}'", exception.Message, StringComparison.Ordinal);
+            Assert.NotEqual(owner, key);
             return owner[Prefix.Length..];
         }
     }
@@ -121,6 +129,25 @@ public sealed class ClientUsers(GrainDbClient db, string test, Keyspace<User>? r
             Ending
         );
 
+    public override async Task<Entry<User>?> FindAsync(string rule, params object?[] fields) =>
+        await Own.GetByUniqueAsync(NameOf(rule), fields, Ending) is { } found
+            ? found with
+            {
+                Key = $"{found.Key}"[Prefix.Length..],
+            }
+            : null;
+
+    public override Task<string?> FindAfterAsync(string email, params (string Id, User User)[] puts) =>
+        db.TransactAsync(
+            async txn =>
+            {
+                foreach (var (id, user) in puts)
+                    _ = txn.PutAsync(Own, Prefix + id, user, null, Ending);
+                return (await txn.GetByUniqueAsync(Own, Email, [email], Ending))?.Key.ToString()[Prefix.Length..];
+            },
+            cancellationToken: Ending
+        );
+
     public override async Task<(IAsyncDisposable Lease, string? Digest)> LeaseAsync(string id, User user)
     {
         var lease = await db.GrantLeaseAsync(TimeSpan.FromHours(1), Ending);
@@ -132,8 +159,10 @@ public sealed class ClientUsers(GrainDbClient db, string test, Keyspace<User>? r
             $"{each.Key}={each.Owner}".Replace(Prefix, "")
         );
 
-    public override (string Name, string Owner)? DuplicateOf(Exception exception) =>
-        exception is DuplicateValueException duplicate ? (duplicate.Name, $"{duplicate.Owner}") : null;
+    public override (string Name, string Owner, string? Key)? DuplicateOf(Exception exception) =>
+        exception is DuplicateValueException duplicate
+            ? (duplicate.Name, $"{duplicate.Owner}", $"{duplicate.Key}")
+            : null;
 }
 
 public sealed class SiloUsers(LocalDatabase db, string test, LocalKeyspace<User>? ruled = null) : Users(test)
@@ -178,6 +207,25 @@ public sealed class SiloUsers(LocalDatabase db, string test, LocalKeyspace<User>
             Ending
         );
 
+    public override async Task<Entry<User>?> FindAsync(string rule, params object?[] fields) =>
+        await _own.GetByUniqueAsync(NameOf(rule), fields, Ending) is { } found
+            ? new(found.Key[Prefix.Length..], found.Value, $"{found.Version}", found.ExpiresAt)
+            {
+                LeaseDigest = found.LeaseDigest,
+            }
+            : null;
+
+    public override Task<string?> FindAfterAsync(string email, params (string Id, User User)[] puts) =>
+        db.TransactAsync(
+            async txn =>
+            {
+                foreach (var (id, user) in puts)
+                    _ = txn.PutAsync(_own, Prefix + id, user);
+                return (await txn.GetByUniqueAsync(_own, Email, [email]))?.Key[Prefix.Length..];
+            },
+            cancellationToken: Ending
+        );
+
     public override async Task<(IAsyncDisposable Lease, string? Digest)> LeaseAsync(string id, User user)
     {
         var lease = await db.GrantLeaseAsync(TimeSpan.FromHours(1), Ending);
@@ -189,6 +237,8 @@ public sealed class SiloUsers(LocalDatabase db, string test, LocalKeyspace<User>
             $"{each.Key}={each.Owner}".Replace(Prefix, "")
         );
 
-    public override (string Name, string Owner)? DuplicateOf(Exception exception) =>
-        exception is Interfaces.Values.DuplicateValueException duplicate ? (duplicate.Name, duplicate.Owner) : null;
+    public override (string Name, string Owner, string? Key)? DuplicateOf(Exception exception) =>
+        exception is Interfaces.Values.DuplicateValueException duplicate
+            ? (duplicate.Name, duplicate.Owner, duplicate.Key)
+            : null;
 }
