@@ -12,12 +12,15 @@ page=docs/web-application.md
 export TZ=America/New_York
 take_port
 tracker=localhost:$port
-addresses="s|CLONE/artifacts|\$ARTIFACTS|; s|CLONE|\$root|; s|localhost:5000|$tracker|"
+take_port
+next=localhost:$port
+addresses="s|CLONE/artifacts|\$ARTIFACTS|; s|CLONE|\$root|; s|localhost:5000|$tracker|; s|localhost:5001|$next|"
 
-start_tracker() {
-    start tracker tracker/bin/Debug/net10.0/tracker --contentRoot "$scratch/tracker" --urls "http://$tracker" \
+start_tracker() { # [folder address]
+    local name=${1:-tracker}
+    start "$name" "$name/bin/Debug/net10.0/tracker" --contentRoot "$scratch/$name" --urls "http://${2:-$tracker}" \
         --ConnectionStrings:graindb "$database;Timeout=60"
-    await tracker 'Now listening'
+    await "$name" 'Now listening'
 }
 
 follow $page 'Create the project'
@@ -25,7 +28,7 @@ dotnet build tracker --no-restore -warnaserror
 start_database graindb
 start_tracker
 follow $page 'Connect at the start'
-follow $page 'Keep an address unique'
+follow $page 'Sign up and log in'
 follow $page 'Create and change an issue'
 follow $page 'Write on a condition'
 
@@ -39,6 +42,7 @@ crash database
 restart_database graindb
 start_tracker
 follow $page 'Filter, sort and page a list'
+follow $page 'Jump to a page number'
 follow $page 'Count and group'
 
 # A page gets what has changed since its list. When it connects again it gets what it has missed, and nothing twice.
@@ -53,6 +57,12 @@ curl -fsS "$tracker/issues" --json '{"title":"Missed"}' >/dev/null
 start feed curl -sN "$feed" -H "Last-Event-ID: $last"
 await feed '"title":"Missed"'
 expect "the events after the last id" 1 "$(grep -c '^data: ' feed.log)"
+
+follow $page 'Release a change'
+dotnet build next --no-restore -warnaserror
+start_tracker next "$next"
+follow $page 'Use both releases'
+stop next
 stop tracker
 stop database
 

@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using GrainDb.Client;
 using GrainDb.Updates;
 
 namespace GrainDb.Tracker;
@@ -46,16 +47,32 @@ internal static class Issues
         CancellationToken aborted = default
     )
     {
+        var query = Sorted(store, status, assignee);
+        var page = await query.WithoutSnapshot().PageAsync(limit, cursor, aborted);
+        long? total = string.IsNullOrEmpty(cursor) ? await query.CountAsync(aborted) : null;
+        return new(total, [.. page.Items.Select(item => item.Value)], page.ReadTimestamp, page.Cursor);
+    }
+
+    public static async Task<IssueList> PageAsync(
+        Store store,
+        [Range(1, 10_000)] int number,
+        Status status = Status.Open,
+        string? assignee = null,
+        [Range(1, 100)] int limit = 20,
+        CancellationToken aborted = default
+    )
+    {
+        var query = Sorted(store, status, assignee);
+        var page = await query.PageAtAsync(offset: (number - 1) * limit, limit, aborted);
+        long? total = number == 1 ? await query.CountAsync(aborted) : null;
+        return new(total, [.. page.Items.Select(item => item.Value)], page.ReadTimestamp, Cursor: null);
+    }
+
+    private static Query<Issue> Sorted(Store store, Status status, string? assignee)
+    {
         var query = store.Issues.Query(Keys.Issues).Where(i => i.Status == status);
         if (!string.IsNullOrEmpty(assignee))
             query = query.Where(i => i.Assignee == assignee);
-
-        var page = await query
-            .OrderByDescending(i => i.Priority)
-            .ThenBy(i => i.Created)
-            .WithoutSnapshot()
-            .PageAsync(limit, cursor, aborted);
-        long? total = string.IsNullOrEmpty(cursor) ? await query.CountAsync(aborted) : null;
-        return new(total, [.. page.Items.Select(item => item.Value)], page.ReadTimestamp, page.Cursor);
+        return query.OrderByDescending(i => i.Priority).ThenBy(i => i.Created);
     }
 }

@@ -1,17 +1,20 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Client;
 
 namespace GrainDb.Tracker;
 
-public sealed record User(string Name, string Email);
-
-public sealed record Issue(long Id, string Title, Status Status, Priority Priority, DateTimeOffset Created)
+public sealed record User(string Name, string Email, string PasswordHash)
 {
-    public string? Assignee { get; init; }
-    public DateOnly? Due { get; init; }
+    [JsonExtensionData]
+    public Dictionary<string, JsonElement>? Rest { get; init; }
 }
 
-public sealed record Comment(Key Author, string Text, DateTimeOffset Written);
+public sealed record Comment(Key Author, string Text, DateTimeOffset Written)
+{
+    [JsonExtensionData]
+    public Dictionary<string, JsonElement>? Rest { get; init; }
+}
 
 [JsonConverter(typeof(JsonStringEnumConverter<Status>))]
 public enum Status

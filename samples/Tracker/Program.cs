@@ -13,10 +13,12 @@ await app.Services.GetRequiredService<Store>().PrepareAsync();
 
 app.UseExceptionHandler();
 app.MapHealthChecks("/health");
-app.MapPut("/users/{name}", Users.SaveAsync);
+app.MapPut("/users/{name}", Users.SignUpAsync);
+app.MapPost("/login", Users.LogInAsync);
 app.MapDelete("/users/{name}", Users.DeleteAsync);
 app.MapPost("/issues", Issues.CreateAsync);
 app.MapGet("/issues", Issues.ListAsync);
+app.MapGet("/issues/pages/{number}", Issues.PageAsync);
 app.MapGet("/issues/{id}", Issues.GetAsync);
 app.MapPost("/issues/{id}/close", Issues.CloseAsync);
 app.MapPost("/issues/{id}/comments", Comments.AddAsync);
