@@ -11,9 +11,9 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 pages=(
     src/Client/README.md
     docs/{keys,transactions,consistency,queries,changes}.md
-    docs/{leases,sagas,saga-steps,orders,eventual,regions,homes}.md
+    docs/{leases,sagas,saga-steps,eventual,regions,homes}.md
     src/{Orleans,EventSourcing,Server}/README.md
-    docs/reference/{http,idempotency-keys,queries}.md
+    docs/reference/{http,idempotency-keys,queries,sagas}.md
 )
 [ $# = 0 ] || pages=("$@")
 
