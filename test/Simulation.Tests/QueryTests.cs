@@ -29,6 +29,7 @@ public sealed class QueryTests
         );
         Progress.Exceeds(Some * 20, results.Sum(each => each.Run.RowsByIndex), "rows by an index");
         Progress.Exceeds(Some * 10, results.Sum(each => each.Run.RowsByScan), "rows by a scan");
+        Progress.Exceeds(Some / 4, results.Sum(each => each.Run.ChangedWays), "pages that left an ordered index");
     }
 
     [LongFact]

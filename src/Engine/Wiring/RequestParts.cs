@@ -66,6 +66,7 @@ internal sealed class RequestParts : IDisposable
         {
             Batch = host.Bounds.IndexBatch,
             MaxSortedMatches = host.Bounds.MaxSortedMatches,
+            MissesBeforeChange = host.Bounds.MissesBeforeChange,
         };
         var bulk = new BulkWrites(Indexes, host.Bounds.BulkWrites);
         Transactions = new TransactionStore(Coordinators, Outcomes, Search, OneRequest, bulk);

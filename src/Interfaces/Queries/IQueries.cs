@@ -72,6 +72,9 @@ internal sealed record QueryResult(ScanResult Page, QueryPosition? Next, string?
     /// <summary>With groups or a sum. A sum without groups has at most one, whose value is null.</summary>
     public IReadOnlyList<QueryGroup> Groups { get; init; } = [];
 
+    /// <summary>The index of the order, if the page began with it and then took a shorter way.</summary>
+    public string? LeftIndex { get; init; }
+
     /// <summary>For how long the page has waited for an index, or for its turn to scan in place of one.</summary>
     public TimeSpan IndexWait { get; init; }
 }

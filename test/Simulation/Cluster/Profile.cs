@@ -127,6 +127,8 @@ internal sealed record Profile
 
     public int MaxSortedMatches { get; init; } = NodeBounds.Default.MaxSortedMatches;
 
+    public int MissesBeforeChange { get; init; } = NodeBounds.Default.MissesBeforeChange;
+
     public int BulkWrites { get; init; } = NodeBounds.Default.BulkWrites;
 
     /// <summary>The product's pauses are as long as a whole run.</summary>
@@ -141,6 +143,7 @@ internal sealed record Profile
             IndexBatch = IndexBatch,
             BulkWrites = BulkWrites,
             MaxSortedMatches = MaxSortedMatches,
+            MissesBeforeChange = MissesBeforeChange,
             PauseBetweenReopenings = TimeSpan.FromMilliseconds(100),
             PauseBetweenRebuilds = TimeSpan.FromMilliseconds(500),
         };

@@ -12,3 +12,9 @@ internal sealed record RangeMessage(RangeId Range, object Content)
     public bool MayRepeat =>
         Content is RangePrepare or RangeDecide or RangeClaim or Resolution[] or RangeCommit { Others.Length: > 0 };
 }
+
+/// <summary>A scan of any replica of a range.</summary>
+internal sealed record ReplicaScan(RangeId Range, RangeScan Scan)
+{
+    public override string ToString() => "scan a replica";
+}

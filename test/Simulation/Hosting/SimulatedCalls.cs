@@ -75,7 +75,11 @@ internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, 
         new(CallAsync(node, "read a replica", there => there.Node.Reads.ReadAsync(range, request).AsTask()));
 
     public ValueTask<ScanResult> ScanReplicaAsync(string node, RangeId range, RangeScan request) =>
-        new(CallAsync(node, "scan a replica", there => there.Node.Reads.ScanAsync(range, request).AsTask()));
+        new(
+            CallAsync(node, new ReplicaScan(range, request), there =>
+                there.Node.Reads.ScanAsync(range, request).AsTask()
+            )
+        );
 
     public Task<TransactionMemories> SearchTransactionAsync(
         string node,

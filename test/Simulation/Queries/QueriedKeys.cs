@@ -54,6 +54,9 @@ internal sealed class QueriedKeys
     /// <summary>Whether orders get ranks. They would move the named seeds.</summary>
     public bool DrawsRanks { get; init; }
 
+    /// <summary>Whether some queries have the condition of one index, and the order of the other.</summary>
+    public bool SpansIndexes { get; init; }
+
     public IndexDefinition[] Indexes { get; }
 
     /// <summary>For each key, its highest version that a client was told.</summary>
@@ -64,7 +67,30 @@ internal sealed class QueriedKeys
     public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     /// <summary>Most fit an index.</summary>
-    public QueryRequest DrawQuery()
+    public QueryRequest DrawQuery() => SpansIndexes && _random.Next(3) == 0 ? DrawForBoth() : DrawForOne();
+
+    /// <summary>Every index covers these keys.</summary>
+    private QueryRequest DrawForBoth()
+    {
+        var (dialect, direction) = (Draw.Dialect(), Draw.Any("true", "false"));
+        var orderings = _fields[1].Select(each => $"{{{Draw.Vary(each, dialect)},\"descending\":{direction}}}");
+        var choices = Enumerable
+            .Range(0, 3)
+            .Select(_ => Draw.Comparison(Draw.Vary(_fields[0][0], dialect), isEqual: true));
+        return DrawForOne() with
+        {
+            Prefix = Bytes("h"),
+            Suffix = Bytes("/s"),
+            Where = Bytes($"{{\"or\":[{string.Join(',', choices)}]}}"),
+            OrderBy = Bytes($"[{string.Join(',', orderings)}]"),
+            GroupBy = null,
+            Sum = null,
+            Limit = Draw.Any(1, 2),
+            CountOnly = false,
+        };
+    }
+
+    private QueryRequest DrawForOne()
     {
         var number = _random.Next(Indexes.Length);
         var (index, fields) = (Indexes[number], _fields[number]);

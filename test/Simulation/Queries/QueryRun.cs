@@ -2,6 +2,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Filters;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Adversaries;
@@ -16,7 +17,8 @@ namespace GrainDb.Simulation.Queries;
 /// <param name="Violation">The first broken promise; null if all hold.</param>
 /// <param name="RowsByIndex">The matches that indexes found.</param>
 /// <param name="RowsByScan">Those that scans found.</param>
-internal sealed record QueryRunResult(string? Violation, int RowsByIndex, int RowsByScan);
+/// <param name="ChangedWays">The pages that left the index of their order.</param>
+internal sealed record QueryRunResult(string? Violation, int RowsByIndex, int RowsByScan, int ChangedWays);
 
 /// <summary>
 /// Random queries over random values, from one seed. Indexes are built under writers, and have rival indexers, while
@@ -27,7 +29,11 @@ internal static class QueryRun
     public static QueryRunResult One(int seed, Trace trace)
     {
         var world = new World(seed, trace);
-        var keys = new QueriedKeys(world.NewRandom("profile")) { DrawsRanks = seed % 4 == 0 };
+        var keys = new QueriedKeys(world.NewRandom("profile"))
+        {
+            DrawsRanks = seed % 4 == 0,
+            SpansIndexes = seed % 2 == 0,
+        };
         using var cluster = new SimulatedCluster(
             world,
             Profile.WithUsualTimes(seed % 4 == 0 ? 5 : 3) with
@@ -38,6 +44,7 @@ internal static class QueryRun
                 // With such short slices most scans reach the lane, and wait for their turn in place of an index.
                 Capacity = new() { SliceRows = world.NewRandom("slices").Next(1, 6) },
                 BulkWrites = 3,
+                MissesBeforeChange = keys.SpansIndexes ? 2 : NodeBounds.Default.MissesBeforeChange,
             }
         );
         var keyspace = RequestHistory.Keyspace with { Retention = TimeSpan.FromDays(7) }; // for the judge
@@ -94,7 +101,8 @@ internal static class QueryRun
         var found = keys
             .Answers.SelectMany(answer => answer.Pages)
             .ToLookup(page => page.Index is not null, page => page.Page.Figures.Matched);
-        return new(world.Failures.FirstOrDefault(), found[true].Sum(), found[false].Sum());
+        var changed = keys.Answers.Count(answer => answer.Pages[0].LeftIndex is not null);
+        return new(world.Failures.FirstOrDefault(), found[true].Sum(), found[false].Sum(), changed);
     }
 
     /// <summary>Splits the entries of an index, or has it built anew.</summary>

@@ -125,6 +125,6 @@ internal sealed class RangeScene : Scene
         var isOfCatalog =
             (request as RangeMessage)?.Range == RangeId.Meta
             || Cluster.Catalog.FindRange(RangeId.Meta)!.Replicas.Any(voter => voter.Id == replica);
-        return isOfCatalog || request is string ? null : words.Of(message.Content, message.Request);
+        return isOfCatalog || request is string or ReplicaScan ? null : words.Of(message.Content, message.Request);
     }
 }

@@ -45,6 +45,12 @@ internal sealed record NodeBounds
     /// <inheritdoc cref="QueryLimits.MaxSortedMatches"/>
     public int MaxSortedMatches { get; init; } = QueryLimits.MaxSortedMatches;
 
+    /// <summary>
+    /// After so many misses a first page may leave the index of its order. A query samples half as many entries of each
+    /// index before it begins. At least 2.
+    /// </summary>
+    public int MissesBeforeChange { get; init; } = 2_000;
+
     public JournalSizes Journal { get; init; } = JournalSizes.Default;
 
     public MailOptions Mail { get; init; } = MailOptions.Default;

@@ -31,6 +31,9 @@ internal sealed record IndexContext(
     /// <inheritdoc cref="NodeBounds.MaxSortedMatches"/>
     public required int MaxSortedMatches { get; init; }
 
+    /// <inheritdoc cref="NodeBounds.MissesBeforeChange"/>
+    public required int MissesBeforeChange { get; init; }
+
     /// <summary>Asks the indexer, at the leader of the index's first range.</summary>
     public ValueTask<IndexProgress> AskAsync(
         CatalogIndex index,

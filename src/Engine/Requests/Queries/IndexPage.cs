@@ -31,6 +31,10 @@ internal sealed class IndexPage(
         _matched,
         _bytes;
     private bool _hasRefused;
+    private int _maxMisses;
+
+    /// <summary>Whether the page has room and time for more, so that only its misses can have ended it.</summary>
+    public bool CanGoOn => !IsFull && _examined < MaxEntries && !IsLate;
 
     private EntryScan Entries => field ??= NewScan(isReverse: plan.Order is { IsDescending: true });
 
@@ -53,9 +57,13 @@ internal sealed class IndexPage(
     private bool IsLate => budget.Elapsed >= budget.Left;
 
     /// <param name="from">The resume key of the previous page; null on the first.</param>
+    /// <param name="maxMisses">
+    /// The page ends once so many entries have missed. A further call with its resume key then extends the same page.
+    /// </param>
     /// <exception cref="GrainDbException">The entries or their keys cannot be read.</exception>
-    public async Task<QueryResult> ReadAsync(byte[]? from)
+    public async Task<QueryResult> ReadAsync(byte[]? from, int maxMisses = int.MaxValue)
     {
+        _maxMisses = maxMisses;
         byte[]? resume = null;
         foreach (var sources in plan.IsOrdered && query.Order[0].IsDescending ? plan.Sources.Reverse() : plan.Sources)
             resume ??= plan.Order is { IsMixed: true } mixed
@@ -88,7 +96,7 @@ internal sealed class IndexPage(
     {
         while (sources is not [])
         {
-            if (IsFull || _examined >= MaxEntries || (_scans++ > 0 && IsLate))
+            if (IsFull || _examined >= MaxEntries || _examined - _matched >= _maxMisses || (_scans++ > 0 && IsLate))
                 return Entries.BeginningOf(sources);
             var batch = await Entries.ReadAsync(sources, Wanted);
             if ((await ExamineAsync(batch.Entries) ?? batch.Resume) is not { } resume)

@@ -16,18 +16,21 @@ internal sealed class PlanChoice(
     /// <summary>The other intervals of a plan count as their average.</summary>
     private const int SampledIntervals = 8;
 
-    /// <summary>Mostly one way is very short, and the first round shows it.</summary>
-    private static readonly int[] Rounds = [32, 1_000];
+    /// <summary>Mostly one way is very short, and a first round of so many entries shows it.</summary>
+    private const int FewEntries = 32;
 
     /// <summary>The plans that are no longer than a scan of the keys, the shortest first.</summary>
     public async ValueTask<List<IndexPlan>> RankAsync(List<IndexPlan> plans, KeyspacePartitioning partitioning)
     {
         var mayScan =
             partitioning != KeyspacePartitioning.Hash
-            && plans.Exists(plan => plan.PassesOtherKeys || plan.Intervals.Count > Rounds[0]);
+            && plans.Exists(plan => plan.PassesOtherKeys || plan.Intervals.Count > FewEntries);
         if (plans.Count < 2 && !mayScan)
             return plans;
-        foreach (var limit in Rounds)
+
+        // Beyond the second round the plans tie, and an OrderedSearch finds out more while it reads.
+        var most = context.MissesBeforeChange / 2;
+        foreach (var limit in most > FewEntries ? [FewEntries, most] : (int[])[most])
         {
             var lengths = await Task.WhenAll([
                 .. plans.Select(plan => MeasureAsync(plan, limit)),

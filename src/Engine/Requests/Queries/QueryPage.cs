@@ -59,7 +59,7 @@ internal sealed class QueryPage(
                     plan.Index,
                     plan.Index.NotReady("it is from release 0.4.0, and still gets further entries")
                 );
-            else if (await TryIndexAsync(plan, progress, hasOtherWay: plan != plans[^1]) is { } page)
+            else if (await TryIndexAsync(map, plan, progress, plans[(plans.IndexOf(plan) + 1)..]) is { } page)
                 return page;
             else if (Refusal is null && Load < SortLoad.TooManyMatches)
                 left ??= (plan, progress);
@@ -69,7 +69,7 @@ internal sealed class QueryPage(
         if (
             left is var (longer, reached)
             && Load != SortLoad.TooManyMatches
-            && await TryIndexAsync(longer, reached, hasOtherWay: false) is { } late
+            && await TryIndexAsync(map, longer, reached, otherPlans: []) is { } late
         )
             return late;
         if (Load == SortLoad.TooManyMatches)
@@ -124,17 +124,49 @@ internal sealed class QueryPage(
 
     private bool Sorts(IndexPlan plan) => query.Order is not [] && !plan.IsOrdered;
 
-    private async Task<QueryResult?> TryIndexAsync(IndexPlan plan, IndexProgress progress, bool hasOtherWay)
+    private async Task<QueryResult?> TryIndexAsync(
+        KeyspaceMap map,
+        IndexPlan plan,
+        IndexProgress progress,
+        List<IndexPlan> otherPlans
+    )
     {
         try
         {
             // A range of entries can be away although the indexer answers. Then a scan needs time too.
-            return await ByIndexAsync(plan, progress, Share(2), hasOtherWay);
+            if (!plan.IsOrdered)
+                return await ByIndexAsync(plan, progress, Share(2), hasOtherWay: otherPlans is not []);
+            return await new OrderedSearch(query, plan, context, budget, cancellationToken).ReadAsync(
+                new(query, plan, progress, context, Share(2), cancellationToken),
+                otherPlans,
+                map.Keyspace.Partitioning,
+                TryInPlaceOfOrderedAsync
+            );
         }
         catch (GrainDbException exception)
         {
             _refused ??= (plan.Index, plan.Index.NotReady(exception.Failure.Detail));
             return null;
+        }
+    }
+
+    /// <summary>The order has an index, so this way neither refuses the query nor advises to create one.</summary>
+    /// <param name="plan">Null for a scan.</param>
+    private async Task<QueryResult?> TryInPlaceOfOrderedAsync(IndexPlan? plan)
+    {
+        var (time, load) = (Share(4), Load);
+        try
+        {
+            if (plan is null)
+                return await SortAsync(from => ScanAsync(from, isBrief: false), time, hasOtherWay: true);
+            var progress = await WaitForAsync(plan.Index, Share(8));
+            return progress.Failure is null && (progress.IsWide || !plan.NeedsWideIndex)
+                ? await ByIndexAsync(plan, progress, time, hasOtherWay: true)
+                : null;
+        }
+        finally
+        {
+            Load = load;
         }
     }
 

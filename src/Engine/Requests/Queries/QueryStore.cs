@@ -5,6 +5,7 @@ using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Keys;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Queries;
 
@@ -61,6 +62,8 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
             RequireKeyspace(view, request.Keyspace),
             new QueryPage(query, context, waits, budget, cancellationToken)
         );
+        if (query.Where.Constant == false)
+            return await AnswerEmptyAsync(request, budget, cancellationToken);
         var result = request.From is { } from ? await page.ContinueAsync(map, from) : await page.BeginAsync(map);
         if (result is null && page.Load == SortLoad.TooManyMatches)
         {
@@ -99,6 +102,37 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
             || id == Guid.Empty
             || map.Indexes.Any(index => index.Id == id && index.FindEntries(view) is not null)
         );
+
+    /// <summary>
+    /// Answers a condition that can never hold. The page still names a snapshot, from which a caller may read or watch.
+    /// A brief scan for one key gives that snapshot at any consistency level, and reads no value.
+    /// </summary>
+    private async Task<QueryResult> AnswerEmptyAsync(
+        QueryRequest request,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var firstKey = new ScanQuery(
+            request.Prefix,
+            ScanQuery.EndOfPrefix(request.Prefix),
+            request.From?.ReadTimestamp ?? request.AsOf,
+            Limit: 1,
+            Reverse: false,
+            KeysOnly: true,
+            ResumeKey: null
+        );
+        var page = await context.Keys.ScanAsync(
+            request.Keyspace,
+            firstKey,
+            values: null,
+            request.Consistency,
+            budget.Left,
+            cancellationToken,
+            isBrief: true
+        );
+        return new(page.OrThrow() with { Items = [], ResumeKey = null, Figures = default }, Next: null, Index: null);
+    }
 
     private async Task<CatalogSnapshot> RefreshAsync(TimeBudget budget, CancellationToken cancellationToken) =>
         await requests.TryRefreshAsync(budget.Left, cancellationToken)

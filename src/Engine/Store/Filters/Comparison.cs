@@ -22,6 +22,8 @@ internal sealed class Comparison(Field compared, FieldTest[] tests, bool isOneEn
 
     public override IEnumerable<Comparison> Required => [this];
 
+    public override bool? Constant => Array.Exists(tests, test => test.IsEmptyList) ? false : null;
+
     /// <summary>
     /// The <c>or</c> of searches in one field as one comparison, which reads the field once. Null for other parts, and
     /// if together they could cost more than a single search.

@@ -15,6 +15,11 @@ internal abstract class Condition(Field[] fields)
     /// <summary>The comparisons at the top, which every match meets.</summary>
     public virtual IEnumerable<Comparison> Required => [];
 
+    /// <summary>
+    /// Its result if that is the same for every value, as an empty list of choices makes it; null if that is not known.
+    /// </summary>
+    public abstract bool? Constant { get; }
+
     /// <summary>Whether a stored value is JSON, and meets the condition.</summary>
     public bool Matches(string contentType, ReadOnlySpan<byte> value) =>
         StoredJson.IsMediaType(contentType) && Holds(value) && StoredJson.IsDocument(value);
@@ -33,32 +38,41 @@ internal abstract class Condition(Field[] fields)
 /// <summary><c>and</c> or <c>or</c>.</summary>
 internal sealed class Junction(bool isAnd, Condition[] parts) : Condition([.. parts.SelectMany(part => part.Fields)])
 {
-    public bool IsAnd => isAnd;
+    public bool IsAnd { get; } = isAnd;
 
     public Condition[] Parts { get; } = parts;
 
-    public override IEnumerable<Comparison> Required => isAnd ? Parts.OfType<Comparison>() : [];
+    public override IEnumerable<Comparison> Required => IsAnd ? Parts.OfType<Comparison>() : [];
+
+    public override bool? Constant { get; } =
+        Array.Exists(parts, part => part.Constant == !isAnd) ? !isAnd
+        : Array.TrueForAll(parts, part => part.Constant == isAnd) ? isAnd
+        : null;
 
     public override bool Holds(Document document, ReadOnlySpan<byte> json)
     {
         foreach (var part in Parts)
         {
-            if (part.Holds(document, json) != isAnd)
-                return !isAnd;
+            if (part.Holds(document, json) != IsAnd)
+                return !IsAnd;
         }
 
-        return isAnd;
+        return IsAnd;
     }
 }
 
 internal sealed class Negation(Condition inner) : Condition(inner.Fields)
 {
+    public override bool? Constant => !inner.Constant;
+
     public override bool Holds(Document document, ReadOnlySpan<byte> json) => !inner.Holds(document, json);
 }
 
 /// <summary><c>any</c>: a condition that holds for one element of an array, or for one member of an object.</summary>
 internal sealed class AnyElement(Field list, Condition inner) : Condition([list, .. inner.Fields])
 {
+    public override bool? Constant => inner.Constant == false ? false : null;
+
     public override bool Holds(Document document, ReadOnlySpan<byte> json)
     {
         var found = list.Path.Find(document, json).Json;

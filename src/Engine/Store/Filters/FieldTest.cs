@@ -28,6 +28,8 @@ internal sealed class FieldTest(TestKind kind, byte[][] operands, Reading readin
 
     public bool IsSearch => kind is TestKind.Contains or TestKind.EndsWith;
 
+    public bool IsEmptyList => _keys is [];
+
     public int LongestKey => _keys.Max(key => (int?)key.Length) ?? 0;
 
     /// <summary>The operands as entries have them.</summary>

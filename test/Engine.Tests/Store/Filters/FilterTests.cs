@@ -41,6 +41,10 @@ public sealed class FilterTests
                     wanted,
                     documents.Keys.Where(key => query.Where.Matches(QueriedKeys.Json, documents[key]))
                 );
+                if (query.Where.Constant is { } constant)
+                    Assert.All(documents.Values.Select(each => QueryModel.Parse(each)).OfType<JsonElement>(), json =>
+                        Assert.Equal(constant, QueryModel.Holds(where, json))
+                    );
 
                 foreach (
                     var plan in IndexPlan.AllFor(
