@@ -11,7 +11,8 @@ public static class RingDiff
 {
     /// <summary>
     /// Returns which fraction of all tokens gets another primary or replica set, and between which nodes primaries
-    /// move.
+    /// move. The rings may have different numbers of virtual nodes, so this also tells what a change of that number
+    /// would move.
     /// </summary>
     /// <param name="before">The present ring.</param>
     /// <param name="after">The planned ring. Nodes with the same name are the same node.</param>
