@@ -9,9 +9,12 @@ address='\b(docs|src|deploy|samples|test)/[A-Za-z0-9_./-]+\.md(#[a-z0-9_-]+)?'
 released=.ci/checks/released-addresses.txt
 
 if [ "${1:-}" = --released ]; then
-    # What users keep of a release: its files for deployment, its OpenAPI document, and the pages in its packages.
-    git grep -IohE "$address" "$2" -- deploy docs/openapi.json docs/testing.md 'src/*/README.md' ':!src/Grains' |
-        LC_ALL=C sort -u -o "$released" - "$released"
+    # What users keep of a release: its files for deployment, its OpenAPI document, the pages in its packages, and the
+    # messages of its programs.
+    {
+        git grep -IohE "$address" "$2" -- deploy docs/openapi.json docs/testing.md 'src/*/README.md' ':!src/Grains'
+        git grep -IhE "$address" "$2" -- 'src/*.cs' | grep -vE '^ *//' | grep -oE "$address"
+    } | LC_ALL=C sort -u -o "$released" - "$released"
     exit
 fi
 

@@ -5,7 +5,7 @@ namespace GrainDb.Api.Errors;
 /// <summary>Log events 4000 to 4019. They never contain keys or values.</summary>
 internal static partial class ErrorLog
 {
-    [LoggerMessage(4000, LogLevel.Error, "{Method} at {Route} failed unexpectedly (traceId {TraceId})")]
+    [LoggerMessage(4000, LogLevel.Error, "{Method} at {Route} failed unexpectedly (traceId {TraceId}). Report it")]
     public static partial void Unhandled(
         ILogger logger,
         Exception exception,

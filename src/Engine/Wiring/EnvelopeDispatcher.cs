@@ -57,6 +57,6 @@ internal sealed partial class EnvelopeDispatcher(
             _ => false,
         };
 
-    [LoggerMessage(1360, LogLevel.Error, "a request of another node failed unexpectedly")]
+    [LoggerMessage(1360, LogLevel.Error, "a request of another node failed unexpectedly. Report it")]
     private static partial void Failed(ILogger logger, Exception exception);
 }

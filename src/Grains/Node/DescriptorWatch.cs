@@ -69,7 +69,11 @@ internal sealed partial class DescriptorWatch(RunStorage runs, TimeProvider time
     )]
     private static partial void LimitIsLow(ILogger logger, int limit, int wanted);
 
-    [LoggerMessage(1171, LogLevel.Error, "the node opens no further range, because {Reason}")]
+    [LoggerMessage(
+        1171,
+        LogLevel.Error,
+        "the node opens no further range, because {Reason} (see docs/operations/disks.md#open-files)"
+    )]
     private static partial void AreShort(ILogger logger, string reason);
 
     private void CloseRuns(object? sender, EventArgs arguments) => runs.OpenFiles.CloseAll();

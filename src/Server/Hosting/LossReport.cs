@@ -80,9 +80,9 @@ internal sealed partial class LossReport(
         }
     }
 
-    [LoggerMessage(9100, LogLevel.Error, "OnLost did not finish within {Seconds} s")]
+    [LoggerMessage(9100, LogLevel.Error, "OnLost did not finish within {Seconds} s. Repair that handler")]
     private partial void LogUnfinished(double seconds);
 
-    [LoggerMessage(9101, LogLevel.Error, "OnLost failed")]
+    [LoggerMessage(9101, LogLevel.Error, "OnLost failed. Repair that handler")]
     private partial void LogFailed(Exception exception);
 }

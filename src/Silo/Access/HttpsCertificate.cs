@@ -175,7 +175,8 @@ internal sealed partial class HttpsCertificate
     [LoggerMessage(
         2153,
         LogLevel.Error,
-        "HTTPS keeps its old certificate, because {Path} or its key cannot be used: {Reason}"
+        "HTTPS keeps its old certificate, because {Path} or its key cannot be used: {Reason} (replace the files, "
+            + "or set the clock right)"
     )]
     private static partial void NotReloaded(ILogger logger, string path, string reason);
 

@@ -149,7 +149,7 @@ internal sealed partial class OneNodePerName(
     [LoggerMessage(
         EventId = 9005,
         Level = LogLevel.Warning,
-        Message = "declared {Silo} dead: it uses this node's name, {Node}"
+        Message = "declared {Silo} dead: it uses this node's name, {Node}. Give each node its own name"
     )]
     private partial void LogSecond(string node, SiloAddress silo);
 }

@@ -127,7 +127,8 @@ internal sealed partial class RejoinGate(
     [LoggerMessage(
         EventId = 9201,
         Level = LogLevel.Warning,
-        Message = "Node {Node} joins again as soon as it reaches {Awaited}: {Problem}"
+        Message = "Node {Node} joins again as soon as it reaches {Awaited}: {Problem} (check the network between the "
+            + "nodes)"
     )]
     private partial void LogWaiting(string node, string awaited, string problem);
 }

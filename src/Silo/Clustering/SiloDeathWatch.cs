@@ -72,7 +72,8 @@ public sealed partial class SiloDeathWatch(
     [LoggerMessage(
         EventId = 9002,
         Level = LogLevel.Warning,
-        Message = "Cannot check whether processes of other nodes have ended; " + "they are noticed some seconds later"
+        Message = "Cannot check whether processes of other nodes have ended; they are noticed some seconds later. "
+            + "Check the directory of --membership"
     )]
     private partial void LogCannotCheck(Exception exception);
 }

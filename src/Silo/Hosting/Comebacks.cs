@@ -84,21 +84,24 @@ internal sealed partial class Comebacks : IDisposable
     [LoggerMessage(
         EventId = 9210,
         Level = LogLevel.Error,
-        Message = "Node {Node} waits for its data directory: {Reason}. If the data is lost, start the node again"
+        Message = "Node {Node} waits for its data directory: {Reason}. If the data is lost, start the node again. "
+            + "See docs/operations/disks.md#mounts"
     )]
     private partial void LogDataAway(string node, string reason);
 
     [LoggerMessage(
         EventId = 9200,
         Level = LogLevel.Warning,
-        Message = "Node {Node} is back after {Milliseconds} ms; it was away because {Reason}"
+        Message = "Node {Node} is back after {Milliseconds} ms; it was away because {Reason} (if this repeats, check "
+            + "the network and the load of the host)"
     )]
     private partial void LogBack(string node, long milliseconds, string reason);
 
     [LoggerMessage(
         EventId = 9202,
         Level = LogLevel.Warning,
-        Message = "Node {Node} could not join again, and makes another attempt: {Reason}"
+        Message = "Node {Node} could not join again, and makes another attempt: {Reason} (check the network between "
+            + "the nodes)"
     )]
     private partial void LogAttemptFailed(string node, string reason);
 

@@ -255,6 +255,6 @@ internal sealed partial class RangeRouter(
             : Failure.NotApplied(ErrorCode.Internal, "an unexpected error");
     }
 
-    [LoggerMessage(1314, LogLevel.Error, "a request to a range failed unexpectedly")]
+    [LoggerMessage(1314, LogLevel.Error, "a request to a range failed unexpectedly. Report it")]
     private static partial void Unexpected(ILogger logger, Exception exception);
 }

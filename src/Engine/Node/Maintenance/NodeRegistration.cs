@@ -195,6 +195,10 @@ internal sealed partial class NodeRegistration(
         }
     }
 
-    [LoggerMessage(1202, LogLevel.Error, "range {Range} was deleted, but its files could not be")]
+    [LoggerMessage(
+        1202,
+        LogLevel.Error,
+        "range {Range} was deleted, but its files could not be. Check the disk and the permissions"
+    )]
     private static partial void NotForgotten(ILogger logger, Exception exception, RangeId range);
 }

@@ -123,9 +123,17 @@ internal sealed class RangeMaintenance(
 /// <summary>Log messages of maintenance: event ids 1100–1199.</summary>
 internal static partial class RangeMaintenanceLog
 {
-    [LoggerMessage(1100, LogLevel.Error, "range {Range}: garbage collection failed")]
+    [LoggerMessage(
+        1100,
+        LogLevel.Error,
+        "range {Range}: garbage collection failed. The node tries again. Report it if it repeats"
+    )]
     public static partial void CollectionFailed(ILogger logger, Exception exception, RangeId range);
 
-    [LoggerMessage(1101, LogLevel.Error, "a round of maintenance failed; the next round continues")]
+    [LoggerMessage(
+        1101,
+        LogLevel.Error,
+        "a round of maintenance failed; the next round continues. Report it if it repeats"
+    )]
     public static partial void RoundFailed(ILogger logger, Exception exception);
 }

@@ -69,14 +69,14 @@ internal static partial class VolumeWatchLog
     [LoggerMessage(
         1120,
         LogLevel.Error,
-        "{Reason}. The node's replicas serve nothing until its volume is mounted again. "
-            + "Start the node again only if the files that are there now are the right ones"
+        "{Reason}. The node's replicas serve nothing until its volume is mounted again. Start the node again "
+            + "only if the files that are there now are the right ones. See docs/operations/disks.md#mounts"
     )]
     public static partial void Away(ILogger logger, string reason);
 
     [LoggerMessage(1121, LogLevel.Information, "the data directory {Directory} is back")]
     public static partial void Back(ILogger logger, string directory);
 
-    [LoggerMessage(1122, LogLevel.Critical, "the node ends: {Reason}")]
+    [LoggerMessage(1122, LogLevel.Critical, "the node ends: {Reason} (see docs/operations/disks.md#mounts)")]
     public static partial void Lost(ILogger logger, string reason);
 }

@@ -162,7 +162,7 @@ internal sealed partial class CatalogFile(
     [LoggerMessage(
         2510,
         LogLevel.Warning,
-        "catalog.json cannot be used, so this node cannot start while its region is cut off: {Reason}"
+        "catalog.json cannot be used, so this node cannot start while its region is cut off: {Reason} (check the disk)"
     )]
     private static partial void Unusable(ILogger logger, string reason);
 

@@ -71,15 +71,28 @@ internal sealed class DiskWatch(INodeSettings node, NodeStorage storage, TimePro
 /// <summary>Log messages about the disk: event ids 1110–1119.</summary>
 internal static partial class DiskWatchLog
 {
-    [LoggerMessage(1110, LogLevel.Error, "{Reason}; reads continue")]
+    [LoggerMessage(
+        1110,
+        LogLevel.Error,
+        "{Reason}; reads continue. Make room as in docs/operations/disks.md#a-full-disk"
+    )]
     public static partial void Full(ILogger logger, string reason);
 
     [LoggerMessage(1111, LogLevel.Information, "the disk of {Directory} has enough free space again")]
     public static partial void HasRoom(ILogger logger, string directory);
 
-    [LoggerMessage(1112, LogLevel.Warning, "cannot measure the free space on the disk of {Directory}: {Reason}")]
+    [LoggerMessage(
+        1112,
+        LogLevel.Warning,
+        "cannot measure the free space on the disk of {Directory}: {Reason} (check the disk and the permissions)"
+    )]
     public static partial void Unknown(ILogger logger, string directory, string reason);
 
-    [LoggerMessage(1113, LogLevel.Warning, "range {Range} is not split or copied until there is room: {Reason}")]
+    [LoggerMessage(
+        1113,
+        LogLevel.Warning,
+        "range {Range} is not split or copied until there is room: {Reason} (make room, or lower the weight of "
+            + "the node; see docs/operations/disks.md#room-for-copies)"
+    )]
     public static partial void CopyRefused(ILogger logger, RangeId range, string reason);
 }

@@ -16,7 +16,8 @@ internal static partial class NodeStorageLog
     [LoggerMessage(
         1002,
         LogLevel.Warning,
-        "range {Range}: removed {Bytes} bytes of an incomplete batch from the end of the log"
+        "range {Range}: removed {Bytes} bytes of an incomplete batch from the end of the log. A crash had "
+            + "interrupted that write before it was acknowledged, so you need do nothing"
     )]
     public static partial void TornTail(ILogger logger, RangeId range, long bytes);
 
@@ -26,55 +27,87 @@ internal static partial class NodeStorageLog
     [LoggerMessage(
         1005,
         LogLevel.Warning,
-        "range {Range}: put the damaged log aside; the other replicas will restore it"
+        "range {Range}: put the damaged log aside; the other replicas will restore it. Check the disk; see "
+            + "docs/operations/disks.md#a-slow-broken-or-lost-disk"
     )]
     public static partial void Rebuilding(ILogger logger, RangeId range);
 
-    [LoggerMessage(1006, LogLevel.Warning, "could not save the location of the catalog; trying again later")]
+    [LoggerMessage(
+        1006,
+        LogLevel.Warning,
+        "could not save the location of the catalog; trying again later. Check the disk and the permissions"
+    )]
     public static partial void MetaRangeNotSaved(ILogger logger, Exception exception);
 
-    [LoggerMessage(1063, LogLevel.Warning, "range {Range}: its retired replica cannot be deleted now: {Reason}")]
+    [LoggerMessage(
+        1063,
+        LogLevel.Warning,
+        "range {Range}: its retired replica cannot be deleted now: {Reason} (check the disk; the next start "
+            + "tries again)"
+    )]
     public static partial void NotRemoved(ILogger logger, RangeId range, string reason);
 
-    [LoggerMessage(1150, LogLevel.Error, "{Damage}; another replica repairs it if there is a sound one")]
+    [LoggerMessage(
+        1150,
+        LogLevel.Error,
+        "{Damage}; another replica repairs it if there is a sound one. Check the disk, and see "
+            + "docs/operations/disks.md#a-data-file-is-damaged"
+    )]
     public static partial void DamagedRun(ILogger logger, string damage);
 
-    [LoggerMessage(1151, LogLevel.Warning, "a flush or merge of runs failed, and is tried again: {Reason}")]
+    [LoggerMessage(
+        1151,
+        LogLevel.Warning,
+        "a flush or merge of runs failed, and is tried again: {Reason} (mostly the disk lacks room, so make some)"
+    )]
     public static partial void RunNotWritten(ILogger logger, string reason);
 
-    [LoggerMessage(1152, LogLevel.Warning, "partition {Range}: its damaged replica is replaced, and kept as {Path}")]
+    [LoggerMessage(
+        1152,
+        LogLevel.Warning,
+        "partition {Range}: its damaged replica is replaced, and kept as {Path} (check the disk, and delete "
+            + "those files when you do not need them)"
+    )]
     public static partial void DamagedSetAside(ILogger logger, RangeId range, string path);
 
     [LoggerMessage(
         1060,
         LogLevel.Error,
-        "{Damage}; {Replicas} replicas may have lost their last records. Other replicas restore them; "
-            + "for a strong range that has none, run `graindb recover`"
+        "{Damage}; {Replicas} replicas may have lost their last records. Other replicas restore them; for a "
+            + "strong range that has none, run `graindb recover`. Check the disk, and see "
+            + "docs/operations/disks.md#the-journal"
     )]
     public static partial void JournalLost(ILogger logger, string damage, int replicas);
 
     [LoggerMessage(
         1066,
         LogLevel.Error,
-        "range {Range}: {Damage}. The replica keeps the rest, and other replicas restore it; "
-            + "for a strong range that has none, run `graindb recover`"
+        "range {Range}: {Damage}. The replica keeps the rest, and other replicas restore it; for a strong range "
+            + "that has none, run `graindb recover`. Check the disk, and see "
+            + "docs/operations/disks.md#the-end-of-a-log-is-damaged"
     )]
     public static partial void LogShort(ILogger logger, RangeId range, string damage);
 
     [LoggerMessage(
         1067,
         LogLevel.Warning,
-        "the node cannot note how far a log is durable, so damage to its end could go unnoticed after a crash: {Reason}"
+        "the node cannot note how far a log is durable, so damage to its end could go unnoticed after a crash: "
+            + "{Reason} (writes go on; make room on the disk, or check that file)"
     )]
     public static partial void SlotNotWritten(ILogger logger, string reason);
 
-    [LoggerMessage(1061, LogLevel.Warning, "the journal is not empty, so the next start replays it: {Reason}")]
+    [LoggerMessage(
+        1061,
+        LogLevel.Warning,
+        "the journal is not empty, so the next start replays it: {Reason} (keep the file journal)"
+    )]
     public static partial void JournalNotEmptied(ILogger logger, string reason);
 
     [LoggerMessage(
         1062,
         LogLevel.Warning,
-        "range {Range}: its log cannot take its last records now; {Path} keeps them until the replica opens"
+        "range {Range}: its log cannot take its last records now; {Path} keeps them until the replica opens. "
+            + "Keep that file, and check the disk"
     )]
     public static partial void TailParked(ILogger logger, RangeId range, string path);
 }

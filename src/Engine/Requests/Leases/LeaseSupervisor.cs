@@ -123,10 +123,19 @@ internal sealed partial class LeaseSupervisor(
         }
     }
 
-    [LoggerMessage(2700, LogLevel.Warning, "range {Range}: an overdue lease or its keys are not deleted yet: {Reason}")]
+    [LoggerMessage(
+        2700,
+        LogLevel.Warning,
+        "range {Range}: an overdue lease or its keys are not deleted yet: {Reason} (if this repeats, make the "
+            + "ranges of the lease and its keys available)"
+    )]
     private static partial void NotReaped(ILogger logger, RangeId range, string reason);
 
-    [LoggerMessage(2701, LogLevel.Error, "range {Range}: the reaper of leases failed, and begins again")]
+    [LoggerMessage(
+        2701,
+        LogLevel.Error,
+        "range {Range}: the reaper of leases failed, and begins again. Report it: this is a bug"
+    )]
     private static partial void Failed(ILogger logger, Exception exception, RangeId range);
 
     private sealed class LocalLeader(RangeLeader leader, UInt128 history) : ILeaseLeader

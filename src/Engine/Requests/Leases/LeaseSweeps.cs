@@ -102,11 +102,17 @@ internal sealed partial class LeaseSweeps(
     [LoggerMessage(
         2751,
         LogLevel.Warning,
-        "range {Range} of keyspace '{Keyspace}' may still have keys whose leases are lost; trying again: {Reason}"
+        "range {Range} of keyspace '{Keyspace}' may still have keys whose leases are lost; trying again: "
+            + "{Reason} (if this repeats, make that range available)"
     )]
     private static partial void NotSwept(ILogger logger, RangeId range, string keyspace, string reason);
 
-    [LoggerMessage(2752, LogLevel.Warning, "the catalog has not recorded the sweep after {Id} yet: {Reason}")]
+    [LoggerMessage(
+        2752,
+        LogLevel.Warning,
+        "the catalog has not recorded the sweep after {Id} yet: {Reason} (if this repeats, start the nodes that "
+            + "are down)"
+    )]
     private static partial void NotRecorded(ILogger logger, string id, string reason);
 
     /// <param name="SeenAt">When this node first saw the row, by its monotonic clock.</param>

@@ -13,7 +13,7 @@ internal static partial class TransactionsLog
     [LoggerMessage(
         1501,
         LogLevel.Error,
-        "transaction {Transaction} could not be recovered; whoever meets it tries again"
+        "transaction {Transaction} could not be recovered; whoever meets it tries again. Report it: this is a bug"
     )]
     public static partial void NotRecovered(ILogger logger, Exception exception, TransactionId transaction);
 

@@ -145,9 +145,17 @@ internal sealed partial class IndexSupervisor(IndexContext context, LocalRanges 
         }
     }
 
-    [LoggerMessage(3401, LogLevel.Warning, "index {Index} of keyspace {Keyspace} falls behind: {Reason}")]
+    [LoggerMessage(
+        3401,
+        LogLevel.Warning,
+        "index {Index} of keyspace {Keyspace} falls behind: {Reason} (if this repeats, remove that cause)"
+    )]
     private static partial void Behind(ILogger logger, string index, string keyspace, string reason);
 
-    [LoggerMessage(3402, LogLevel.Warning, "index {Index} of keyspace {Keyspace} is built anew: {Reason}")]
+    [LoggerMessage(
+        3402,
+        LogLevel.Warning,
+        "index {Index} of keyspace {Keyspace} is built anew: {Reason} (if this repeats, raise the keyspace's retention)"
+    )]
     private static partial void Rebuilding(ILogger logger, string index, string keyspace, string reason);
 }

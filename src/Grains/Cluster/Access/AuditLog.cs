@@ -153,6 +153,10 @@ internal sealed partial class AuditLog(
     [LoggerMessage(2150, LogLevel.Information, "audit: {Entry}")]
     private static partial void Recorded(ILogger logger, string entry);
 
-    [LoggerMessage(2151, LogLevel.Error, "the audit log may lack an entry ({Reason}): {Entry}")]
+    [LoggerMessage(
+        2151,
+        LogLevel.Error,
+        "the audit log may lack an entry ({Reason}): {Entry} (keep this line, and look for ranges without a majority)"
+    )]
     private static partial void NotStored(ILogger logger, string reason, string entry);
 }

@@ -301,7 +301,11 @@ internal static partial class ClockLog
     )]
     public static partial void Ahead(ILogger logger, double seconds);
 
-    [LoggerMessage(2403, LogLevel.Warning, "clock.json cannot be written: {Reason}")]
+    [LoggerMessage(
+        2403,
+        LogLevel.Warning,
+        "clock.json cannot be written: {Reason} (check the disk and the permissions)"
+    )]
     public static partial void NotSaved(ILogger logger, string reason);
 
     [LoggerMessage(

@@ -50,7 +50,8 @@ internal static partial class DashboardProfiler
     [LoggerMessage(
         1361,
         LogLevel.Warning,
-        "this version of the Orleans dashboard shows only a part of the requests: {Reason}"
+        "this version of the Orleans dashboard shows only a part of the requests: {Reason} (take the load from "
+            + "the metrics, and report it)"
     )]
     private static partial void NotBound(ILogger logger, string reason);
 }

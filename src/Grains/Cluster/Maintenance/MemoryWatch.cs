@@ -123,7 +123,11 @@ internal sealed class MemoryWatch(NodeOptions node, MemoryGuard memory, TimeProv
 /// <summary>Log messages about memory: event ids 1140–1149.</summary>
 internal static partial class MemoryWatchLog
 {
-    [LoggerMessage(1140, LogLevel.Error, "{Reason}; reads continue")]
+    [LoggerMessage(
+        1140,
+        LogLevel.Error,
+        "{Reason}; reads continue. Give the node more memory, or free some as in docs/operations/memory.md#full-memory"
+    )]
     public static partial void Full(ILogger logger, string reason);
 
     [LoggerMessage(1141, LogLevel.Information, "the node takes writes again: its data takes {Used} bytes of {Budget}")]

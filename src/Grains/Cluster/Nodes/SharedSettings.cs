@@ -92,7 +92,11 @@ internal sealed partial class SharedSettings(
             ? $"#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, DigestBytes)}"
             : "none";
 
-    [LoggerMessage(1210, LogLevel.Warning, "{Difference}")]
+    [LoggerMessage(
+        1210,
+        LogLevel.Warning,
+        "{Difference} (see docs/operations/settings.md#settings-that-must-be-the-same)"
+    )]
     private static partial void Differs(ILogger logger, string difference);
 
     [LoggerMessage(1211, LogLevel.Information, "the settings of the live nodes agree again")]

@@ -5,7 +5,12 @@ namespace GrainDb.Grains.Placement.Links;
 /// <summary>Log messages of links between regions: event ids 2500–2519.</summary>
 internal static partial class LinkLog
 {
-    [LoggerMessage(2500, LogLevel.Warning, "no node of region {Region} answers; requests that need it are refused")]
+    [LoggerMessage(
+        2500,
+        LogLevel.Warning,
+        "no node of region {Region} answers; requests that need it are refused. Check the link, and run `graindb "
+            + "regions`. If the region is lost, see docs/operations/failover.md"
+    )]
     public static partial void Unreachable(ILogger logger, string region);
 
     [LoggerMessage(2501, LogLevel.Information, "region {Region} answers")]

@@ -16,9 +16,13 @@ internal static partial class DamageLog
     )]
     public static partial void Waits(ILogger logger, RangeId range, string reason);
 
-    [LoggerMessage(1162, LogLevel.Warning, "range {Range}: mending its runs failed, and is tried again: {Reason}")]
+    [LoggerMessage(
+        1162,
+        LogLevel.Warning,
+        "range {Range}: mending its runs failed, and is tried again: {Reason} (if this repeats, remove that cause)"
+    )]
     public static partial void NotMended(ILogger logger, RangeId range, string reason);
 
-    [LoggerMessage(1163, LogLevel.Warning, "range {Range}: an operator has given up {Keys}")]
+    [LoggerMessage(1163, LogLevel.Warning, "range {Range}: an operator has given up {Keys}. Check the disk")]
     public static partial void GivenUp(ILogger logger, RangeId range, string keys);
 }

@@ -40,6 +40,10 @@ internal sealed partial class IndexKeyspaces(
             await catalog.UpdateAsync(now => IndexRows.Adjust(now, entries, nodes.NewId), stopping);
     }
 
-    [LoggerMessage(3400, LogLevel.Warning, "keyspace {Keyspace} does not follow its index yet: {Reason}")]
+    [LoggerMessage(
+        3400,
+        LogLevel.Warning,
+        "keyspace {Keyspace} does not follow its index yet: {Reason} (if this repeats, remove that cause)"
+    )]
     private static partial void LogUnfinished(ILogger logger, string keyspace, string reason);
 }

@@ -131,7 +131,8 @@ internal sealed partial class KeyspaceJob(
     [LoggerMessage(
         1201,
         LogLevel.Warning,
-        "keyspace {Keyspace} cannot be created or deleted yet: {Reason}",
+        "keyspace {Keyspace} cannot be created or deleted yet: {Reason} "
+            + "(if this repeats, start the nodes that are down)",
         EventName = "KeyspaceUnfinished"
     )]
     public static partial void LogUnfinished(ILogger logger, string keyspace, string reason);

@@ -288,7 +288,11 @@ internal static partial class BalancerLog
         long forecast
     );
 
-    [LoggerMessage(2302, LogLevel.Warning, "the balancer could not go on; it tries again: {Reason}")]
+    [LoggerMessage(
+        2302,
+        LogLevel.Warning,
+        "the balancer could not go on; it tries again: {Reason} (if this repeats, start the nodes that are down)"
+    )]
     public static partial void RoundFailed(ILogger logger, string reason);
 
     [LoggerMessage(

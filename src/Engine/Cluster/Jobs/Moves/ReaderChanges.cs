@@ -157,14 +157,19 @@ internal static partial class ReaderChangesLog
     [LoggerMessage(2540, LogLevel.Information, "range {Range}: its readers are on {Nodes} now")]
     public static partial void Changed(ILogger logger, RangeId range, string nodes);
 
-    [LoggerMessage(2541, LogLevel.Warning, "range {Range}: its readers cannot be changed yet: {Reason}")]
+    [LoggerMessage(
+        2541,
+        LogLevel.Warning,
+        "range {Range}: its readers cannot be changed yet: {Reason} (if this repeats, look for nodes that are "
+            + "down or full)"
+    )]
     public static partial void NotChanged(ILogger logger, RangeId range, string reason);
 
     [LoggerMessage(
         2542,
         LogLevel.Warning,
-        "the commit positions cannot be saved; after a restart, "
-            + "readers here would serve older data until they hear their leaders: {Reason}"
+        "the commit positions cannot be saved; after a restart, readers here would serve older data until they "
+            + "hear their leaders: {Reason} (check the disk)"
     )]
     public static partial void HintsNotSaved(ILogger logger, string reason);
 }

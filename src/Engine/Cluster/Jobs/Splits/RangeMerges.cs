@@ -158,6 +158,11 @@ internal static partial class RangeMergesLog
     [LoggerMessage(2430, LogLevel.Information, "range {Range} was empty, and the next range has taken its keys")]
     public static partial void Merged(ILogger logger, RangeId range);
 
-    [LoggerMessage(2431, LogLevel.Warning, "range {Range}: the merge of an empty range is not finished yet: {Reason}")]
+    [LoggerMessage(
+        2431,
+        LogLevel.Warning,
+        "range {Range}: the merge of an empty range is not finished yet: {Reason} (if this repeats, look for "
+            + "nodes that are down or full)"
+    )]
     public static partial void NotMerged(ILogger logger, RangeId range, string reason);
 }

@@ -330,6 +330,10 @@ internal static partial class RangeSplitsLog
     [LoggerMessage(2410, LogLevel.Information, "range {Range}: its upper part becomes range {New}")]
     public static partial void Splitting(ILogger logger, RangeId range, RangeId @new);
 
-    [LoggerMessage(2411, LogLevel.Warning, "range {Range}: its split is not finished yet: {Reason}")]
+    [LoggerMessage(
+        2411,
+        LogLevel.Warning,
+        "range {Range}: its split is not finished yet: {Reason} (if this repeats, look for nodes that are down or full)"
+    )]
     public static partial void NotSplit(ILogger logger, RangeId range, string reason);
 }

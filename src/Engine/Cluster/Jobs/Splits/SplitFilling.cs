@@ -129,7 +129,8 @@ internal static partial class SplitFillingLog
     [LoggerMessage(
         2401,
         LogLevel.Warning,
-        "range {Right} cannot be split off range {Range} on this node yet: {Reason}"
+        "range {Right} cannot be split off range {Range} on this node yet: {Reason} (if this repeats, look for "
+            + "nodes that are down or full)"
     )]
     public static partial void NotFilled(ILogger logger, RangeId right, RangeId range, string reason);
 }
