@@ -4,34 +4,26 @@ using Xunit;
 namespace GrainDb.Silo.Tests.Upgrades;
 
 /// <summary>
-/// A program that was compiled against a release runs with today's assemblies. <c>GRAINDB_WRITE_CSHARP</c>, set to
-/// <c>RELEASE=DIRECTORY</c>, writes the listing of the release that was built into that directory.
+/// A program that was compiled against a release runs with today's assemblies. Each release has all public C# of the
+/// one before, so the listing of the last one stands for all. <c>GRAINDB_RELEASED_CSHARP</c> names the directory into
+/// which a new release was built. Its listing then replaces the old one, if it has every line of that.
 /// </summary>
 [OnlyInCi]
 public sealed class PublicCSharpTests
 {
-    private static readonly Lazy<IReadOnlyList<string>> Today = new(() => PublicCSharp.List(AppContext.BaseDirectory));
-
-    [Theory]
-    [InlineData("1969709")]
-    [InlineData("5468e57a")]
-    [InlineData("c5bed4e8")]
-    [InlineData("6d7058cc")]
-    [InlineData("f052d72b")]
-    [InlineData("947b2bd7")]
-    public void The_public_CSharp_of_a_release_is_still_there(string release)
+    [Fact]
+    public void The_public_CSharp_of_all_releases_is_still_there()
     {
-        var listing = Path.Combine(Repository.Root, "test", "Silo.Tests", "Upgrades", $"{release}.csharp.txt");
-        if (
-            Environment.GetEnvironmentVariable("GRAINDB_WRITE_CSHARP")?.Split('=', 2) is [var named, var directory]
-            && named == release
-        )
-            File.WriteAllLines(listing, PublicCSharp.List(directory));
-
+        var listing = Path.Combine(Repository.Root, "test", "Silo.Tests", "Upgrades", "released.csharp.txt");
+        var newRelease = Environment.GetEnvironmentVariable("GRAINDB_RELEASED_CSHARP");
         var released = File.ReadAllLines(listing);
+        var present = PublicCSharp.List(newRelease ?? AppContext.BaseDirectory);
+
         Assert.NotEmpty(released);
-        var missing = released.Except(Today.Value, StringComparer.Ordinal).ToList();
-        Assert.True(missing.Count == 0, $"what {release} had and is missing today:\n{string.Join('\n', missing)}");
+        var missing = released.Except(present, StringComparer.Ordinal).ToList();
+        Assert.True(missing.Count == 0, $"what was released and is missing now:\n{string.Join('\n', missing)}");
+        if (newRelease is not null)
+            File.WriteAllLines(listing, present);
     }
 
     [Fact]
