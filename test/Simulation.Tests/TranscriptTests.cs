@@ -6,23 +6,15 @@ namespace GrainDb.Simulation.Tests;
 [OnlyInCi]
 public sealed class TranscriptTests
 {
-    private const string Command =
-        "dotnet run -c Release --project test/Simulation -- --transcripts docs/protocols/transcripts";
-
     public static TheoryData<string> Names => [.. TranscriptFile.All.Select(file => file.Name)];
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_transcript_is_what_happens(string name)
-    {
-        var path = Path.Combine(Pages(), "transcripts", name);
-        var now = TranscriptFile.All.Single(file => file.Name == name).Run();
-        Assert.True(
-            File.Exists(path) && File.ReadAllText(path) == now,
-            $"{name} is not what the simulator says now. If the protocol was meant to change, write the files anew: "
-                + $"{Command}\n\n{now}"
+    public void A_transcript_is_what_happens(string name) =>
+        GeneratedFile.Check(
+            $"docs/protocols/transcripts/{name}",
+            TranscriptFile.All.Single(file => file.Name == name).Run()
         );
-    }
 
     [Fact]
     public void Every_transcript_is_linked_and_no_other_is_there()
@@ -33,12 +25,5 @@ public sealed class TranscriptTests
         Assert.All(names, name => Assert.Contains($"(transcripts/{name})", pages, StringComparison.Ordinal));
     }
 
-    private static string Pages()
-    {
-        var directory = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(directory, "GrainDb.sln")))
-            directory = Path.GetDirectoryName(directory)
-                ?? throw new InvalidOperationException("GrainDb.sln is in no directory above the tests.");
-        return Path.Combine(directory, "docs", "protocols");
-    }
+    private static string Pages() => Path.Combine(Repository.Root, "docs", "protocols");
 }

@@ -3,9 +3,7 @@ using GrainDb.Api.Errors;
 
 namespace GrainDb.Api.Tests.Errors;
 
-/// <summary>
-/// The manual agrees with <see cref="ErrorTable"/>. <c>GRAINDB_WRITE_ERRORS=1</c> writes its table anew.
-/// </summary>
+/// <summary>The manual agrees with <see cref="ErrorTable"/>.</summary>
 public sealed partial class ErrorPageTests
 {
     private const string Header = "| code | status | outcome | meaning |";
@@ -46,21 +44,19 @@ public sealed partial class ErrorPageTests
     [Fact]
     public void The_page_of_error_codes_has_the_table_of_the_server()
     {
-        var path = Path.Combine(Repository.Root, "docs", "error-codes.md");
+        const string Page = "docs/error-codes.md";
         var rows = Enum.GetValues<ErrorCode>().Select(ErrorTable.Of).OrderBy(row => row.Name, StringComparer.Ordinal);
-        string[] page =
+        string[] lines =
         [
-            .. File.ReadLines(path).TakeWhile(line => line != Header),
+            .. File.ReadLines(Path.Combine(Repository.Root, Page)).TakeWhile(line => line != Header),
             Header,
             "|---|---|---|---|",
             .. rows.Select(row =>
                 $"| `{row.Name}` | {row.Status} | `{ErrorTable.NameOf(row.Outcome)}` | {row.Title}. {row.Explanation} |"
             ),
         ];
-        if (Environment.GetEnvironmentVariable("GRAINDB_WRITE_ERRORS") == "1")
-            File.WriteAllLines(path, page);
 
-        Assert.Equal(page, File.ReadAllLines(path));
+        GeneratedFile.Check(Page, lines);
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using GrainDb.Api.Errors;
@@ -10,14 +9,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Api.Tests.OpenApi;
 
-/// <summary>
-/// The committed <c>docs/openapi.json</c> is what the code generates. After a change of the API, write it anew with
-/// <c>GRAINDB_WRITE_OPENAPI=1</c> and review the difference. Run only this class then: the others read the file.
-/// </summary>
+/// <summary>The committed <c>docs/openapi.json</c> is what the code generates.</summary>
 public sealed class OpenApiDocumentTests : IAsyncLifetime
 {
-    private const string WriteVariable = "GRAINDB_WRITE_OPENAPI";
-
     private static readonly JsonSerializerOptions Indented = new()
     {
         WriteIndented = true,
@@ -38,23 +32,9 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
     [Fact]
     public async Task The_committed_document_is_the_generated_one()
     {
-        var generated = JsonNode.Parse(await GenerateAsync())!.ToJsonString(Indented).ReplaceLineEndings("\n") + "\n";
-        var path = Path.Combine(Repository.Root, "docs", "openapi.json");
-        if (Environment.GetEnvironmentVariable(WriteVariable) == "1")
-        {
-            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-            await File.WriteAllTextAsync(path, generated, TestContext.Current.CancellationToken);
-        }
+        var generated = JsonNode.Parse(await GenerateAsync())!.ToJsonString(Indented);
 
-        Assert.True(File.Exists(path), $"docs/openapi.json is missing; write it with {WriteVariable}=1.");
-        var committed = (await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken)).ReplaceLineEndings(
-            "\n"
-        );
-        if (generated != committed)
-            Assert.Fail(
-                $"docs/openapi.json is not what the code generates, first at: {FirstDifference(committed, generated)}. "
-                    + $"Write it anew with {WriteVariable}=1."
-            );
+        GeneratedFile.Check("docs/openapi.json", generated + "\n");
     }
 
     [Fact]
@@ -177,24 +157,6 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
             JsonValueKind.Array => element.EnumerateArray().SelectMany(ReferencesIn),
             _ => [],
         };
-
-    private static string FirstDifference(string committed, string generated)
-    {
-        var left = committed.Split('\n');
-        var right = generated.Split('\n');
-        var line = Enumerable
-            .Range(0, Math.Max(left.Length, right.Length))
-            .First(i => i >= left.Length || i >= right.Length || left[i] != right[i]);
-        return new StringBuilder()
-            .Append("line ")
-            .Append(line + 1)
-            .Append(": '")
-            .Append(line < left.Length ? left[line].Trim() : "(end)")
-            .Append("' should be '")
-            .Append(line < right.Length ? right[line].Trim() : "(end)")
-            .Append('\'')
-            .ToString();
-    }
 
     private async Task<string> GenerateAsync()
     {

@@ -5,22 +5,13 @@ namespace GrainDb.Cluster.Tests.Wire;
 
 /// <summary>
 /// What nodes say to each other is in a checked-in listing, so that a change of it shows in review. Ids and aliases are
-/// never reused. <c>GRAINDB_WRITE_CONTRACTS=1</c> writes the listing anew.
+/// never reused.
 /// </summary>
 public sealed class WireContractTests
 {
-    private const string WriteVariable = "GRAINDB_WRITE_CONTRACTS";
-
     [Fact]
-    public void The_committed_listing_is_what_the_code_says()
-    {
-        var path = Path.Combine(Repository.Root, "docs", "formats", "wire-contracts.txt");
-        var actual = string.Concat(Describe(typeof(Timestamp).Assembly).Select(line => line + "\n"));
-        if (Environment.GetEnvironmentVariable(WriteVariable) == "1")
-            File.WriteAllText(path, actual);
-
-        Assert.Equal(File.ReadAllText(path), actual);
-    }
+    public void The_committed_listing_is_what_the_code_says() =>
+        GeneratedFile.Check("docs/formats/wire-contracts.txt", Describe(typeof(Timestamp).Assembly));
 
     [Fact]
     public void No_record_uses_an_id_twice()

@@ -25,7 +25,6 @@ using GrainDb.Simulation.Leases;
 using GrainDb.Simulation.Merges;
 using GrainDb.Simulation.Queries;
 using GrainDb.Simulation.Requests;
-using GrainDb.Simulation.Transcripts;
 using Trace = GrainDb.Simulation.Core.Trace;
 
 namespace GrainDb.Simulation.CommandLine;
@@ -40,7 +39,6 @@ internal static class Commands
                GrainDb.Simulation --seed S [--variant X] [--scenario X] [--transactions | --no-transactions]
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
-               GrainDb.Simulation --transcripts FOLDER
                GrainDb.Simulation --large NODES RANGES
                GrainDb.Simulation (--control | --requests | --leases | --queries | --merges | --claims | --backups)
                                   (--seeds N [--from S] | --seed S [--trace]) [--variant X]
@@ -55,7 +53,6 @@ internal static class Commands
           --scenario X  only that scenario, see Scenario (None: only chance)
           --variant X   has the machines make a deliberate error (not in Release builds), see ReplicationFaults,
                         TransactionFaults, CoordinatorFaults, SplittingFaults and WriteIdFaults
-          --transcripts writes the transcripts of the protocol pages
           --large       prints what a cluster of at least four nodes costs, idle and after the loss of a node
           --control     of the control plane; variants: see ControlFaults and FailoverFaults
           --requests    of clients on such nodes; variants: see RoutingFaults, CoordinatorFaults and ParticipantFaults
@@ -83,12 +80,6 @@ internal static class Commands
     /// <returns>Exit code: 0 when no promise was broken, 1 when one was, 2 when the arguments are wrong.</returns>
     public static int Execute(string[] arguments, TextWriter output, TextWriter errors)
     {
-        if (arguments is ["--transcripts", var folder])
-        {
-            TranscriptFile.WriteAll(folder);
-            return 0;
-        }
-
         if (arguments is ["--large", var size, var parts])
         {
             if (

@@ -99,12 +99,4 @@ internal sealed record TranscriptFile(string Name, string Head, Func<Scene> Scen
     /// <summary>Lets it happen.</summary>
     /// <returns>The text of the file.</returns>
     public string Run() => $"{string.Concat(Head.Split('\n').Select(line => $"# {line}\n"))}\n{Scenario().End()}";
-
-    /// <summary>Writes all files.</summary>
-    public static void WriteAll(string folder)
-    {
-        Directory.CreateDirectory(folder);
-        foreach (var file in All)
-            File.WriteAllText(Path.Combine(folder, file.Name), file.Run());
-    }
 }

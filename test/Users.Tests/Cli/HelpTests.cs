@@ -5,10 +5,7 @@ namespace GrainDb.Cli.Tests;
 
 public sealed class HelpTests
 {
-    /// <summary>
-    /// Scripts depend on verbs and options, so a change must show in review. <c>GRAINDB_WRITE_HELP=1</c> writes the
-    /// listing anew.
-    /// </summary>
+    /// <summary>Scripts depend on verbs and options, so a change must show in review.</summary>
     [Fact]
     public async Task The_committed_listing_is_the_help_of_every_verb()
     {
@@ -25,18 +22,8 @@ public sealed class HelpTests
                 .Append("\n\n");
         }
 
-        var (path, actual) = (
-            Path.Combine(Repository.Root, "src", "Cli", "Help.txt"),
-            listing.ToString().TrimEnd() + "\n"
-        );
-        if (Environment.GetEnvironmentVariable("GRAINDB_WRITE_HELP") == "1")
-            await File.WriteAllTextAsync(path, actual, TestContext.Current.CancellationToken);
-
         // In a terminal the help wraps at the width of the window.
-        Assert.Equal(
-            Unwrapped(await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken)),
-            Unwrapped(actual)
-        );
+        GeneratedFile.Check("src/Cli/Help.txt", listing.ToString().TrimEnd() + "\n", WordsOf);
     }
 
     [Theory]
@@ -53,6 +40,6 @@ public sealed class HelpTests
     private static IEnumerable<string> NamesOf(Command verb) =>
         verb.Subcommands.SelectMany(NamesOf).Select(below => $"{verb.Name} {below}").Prepend(verb.Name);
 
-    private static string Unwrapped(string text) =>
-        string.Join(' ', text.Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries));
+    private static string[] WordsOf(string text) =>
+        text.Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
 }

@@ -7,14 +7,13 @@ namespace GrainDb.Engine.Tests.Catalog;
 
 /// <summary>
 /// The catalog stores its rows as JSON, so the names of their members and enum values are a format. A rename would
-/// lose what a release wrote. <c>GRAINDB_WRITE_ROWS=1</c> writes the listing anew: lines may be added, and none may go.
+/// lose what a release wrote. So the listing may gain lines, and none may go.
 /// </summary>
 public sealed class RowJsonTests
 {
     [Fact]
     public void Every_row_has_the_members_that_are_listed()
     {
-        var path = Path.Combine(Repository.Root, "test", "Cluster.Tests", "Meta", "RowJson.txt");
         string[] lines =
         [
             .. typeof(MetaRowsJson)
@@ -24,10 +23,8 @@ public sealed class RowJsonTests
                 .SelectMany(Describe)
                 .Order(StringComparer.Ordinal),
         ];
-        if (Environment.GetEnvironmentVariable("GRAINDB_WRITE_ROWS") == "1")
-            File.WriteAllLines(path, lines);
 
-        Assert.Equal(File.ReadAllLines(path), lines);
+        GeneratedFile.Check("test/Cluster.Tests/Meta/RowJson.txt", lines);
     }
 
     private static IEnumerable<string> Describe(JsonTypeInfo info) =>
