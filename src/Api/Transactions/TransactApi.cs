@@ -55,7 +55,7 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
         result.Reads.Count == asked.Reads.Count
         && (
             !result.Committed
-            || asked.Writes.All(write => write.Increment is null)
+            || asked.Writes.All(write => write.IsPlain)
             || result.Increments.Count == asked.Writes.Count
         );
 

@@ -88,6 +88,9 @@ public sealed record TransactWrite(
     /// </summary>
     [Id(3)]
     public string? Lease { get; init; }
+
+    /// <summary>Whether it is a put or a delete, which computes nothing from the stored value.</summary>
+    internal bool IsPlain => Increment is null;
 }
 
 /// <summary>A transaction in one request: checks, then reads, then writes, all on one state.</summary>

@@ -91,9 +91,7 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
             .Reads.SelectMany(read => read.Rows ?? (read.Item is { } item ? [item] : []))
             .Concat(
                 transaction
-                    .Writes.Where(write =>
-                        write.Increment is not null || WriteRules.IsReportedDelete(transaction, write)
-                    )
+                    .Writes.Where(write => WriteRules.NeedOf(transaction, write).IsForAnswer)
                     .Select(write => state.Find(write.Write.Key, withValue: false))
                     .OfType<ScanItem>()
             );
@@ -130,25 +128,12 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
         increments = new long?[writes.Length];
         for (var i = 0; i < writes.Length; i++)
         {
-            var (write, by) = (transaction.Writes[i].Write, transaction.Writes[i].Increment);
-            writes[i] =
-                write.KeepsExpiry && state.Find(write.Key, withValue: false) is { } replaced
-                    ? write.Expiring(replaced.ExpiresAt, state.At)
-                    : write;
-            if (by is null)
-                continue;
-            if (Increment.Make(write, by.Value, state.Find(write.Key), state.At) is not var (put, sum))
-            {
-                return Failure.NotApplied(
-                    ErrorCode.NotAnInteger,
-                    "an increment needs a 64-bit integer as the present value and as the result"
-                ) with
-                {
-                    Keys = [new ConflictKey("", write.Key)],
-                };
-            }
-
-            (writes[i], increments[i]) = (put, sum);
+            var write = transaction.Writes[i];
+            var need = WriteRules.NeedOf(transaction, write);
+            var stored = need.IsForWrite ? state.Find(write.Write.Key, need.Value) : null;
+            (writes[i], increments[i], var refusal) = WriteRules.Make(write, stored, state.At);
+            if (refusal is not null)
+                return refusal;
         }
 
         return null;
@@ -169,12 +154,8 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
                 .Reads.Where(read => !read.IsScan)
                 .Select(read => LayerQuery.Newest(read.Start, withValue: true)),
             .. transaction
-                .Writes.Where(write =>
-                    write.Increment is not null
-                    || write.Write.KeepsExpiry
-                    || WriteRules.IsReportedDelete(transaction, write)
-                )
-                .Select(write => LayerQuery.Newest(write.Write.Key, withValue: write.Increment is not null)),
+                .Writes.Where(write => WriteRules.NeedOf(transaction, write).IsAny)
+                .Select(write => LayerQuery.Newest(write.Write.Key, WriteRules.NeedOf(transaction, write).Value)),
         ];
 
     /// <summary>Evaluates this range's part of a transaction over several.</summary>

@@ -195,7 +195,7 @@ internal static class EvaluatedCommit
         var reads = await Task.WhenAll(request.Reads.Select(read => FindAsync(read.Start)));
         var bases = await Task.WhenAll(
             request.Writes.Select(write =>
-                write.Increment is not null || WriteRules.IsReportedDelete(request, write)
+                WriteRules.NeedOf(request, write).IsForAnswer
                     ? FindAsync(write.Write.Key)
                     : Task.FromResult<ScanItem?>(null)
             )
@@ -207,9 +207,7 @@ internal static class EvaluatedCommit
                 Reads = Array.ConvertAll(reads, item => new TransactFound { Item = item }),
                 Increments =
                 [
-                    .. request.Writes.Zip(bases, (write, item) =>
-                        write.Increment is { } by ? Increment.Add(item?.Value, by) : null
-                    ),
+                    .. request.Writes.Zip(bases, (write, item) => WriteRules.Make(write, item, commit.Previous).Sum),
                 ],
                 Existed = WriteRules.Existed(request, index => bases[index] is not null),
             };

@@ -304,48 +304,29 @@ public sealed class OneRequestTransaction
 
     private Failure? Evaluate(ReadResult[] bases, out KeyWrite[] made, out long?[] increments)
     {
-        made = [.. _request.Writes.Select(write => write.Write)];
+        made = new KeyWrite[bases.Length];
         increments = new long?[made.Length];
         for (var i = 0; i < bases.Length; i++)
         {
-            if (made[i].KeepsExpiry)
-                made[i] = bases[i].Found
-                    ? made[i].Expiring(bases[i].ExpiresAt.GetValueOrDefault(), bases[i].ReadTimestamp)
-                    : made[i] with
-                    {
-                        KeepsExpiry = false,
-                    };
-            if (_request.Writes[i].Increment is not { } by)
-                continue;
-            if (
-                Increment.Make(made[i], by, WriteRules.ToItem(made[i].Key, bases[i]), bases[i].ReadTimestamp)
-                is not var (put, sum)
-            )
-            {
-                return Failure.NotApplied(
-                    ErrorCode.NotAnInteger,
-                    "an increment needs a 64-bit integer as the present value and as the result"
-                ) with
-                {
-                    Keys = [new ConflictKey(_request.Writes[i].Keyspace, _request.Writes[i].Write.Key)],
-                };
-            }
+            var write = _request.Writes[i];
+            var stored = WriteRules.ToItem(write.Write.Key, bases[i]);
+            (made[i], increments[i], var refusal) = WriteRules.Make(write, stored, bases[i].ReadTimestamp);
+            if (refusal is not null)
+                return refusal;
 
-            (made[i], increments[i]) = (put, sum);
+            // The key is missing. The coordinator would read it again to find an expiry.
+            if (made[i].KeepsExpiry)
+                made[i] = made[i] with { KeepsExpiry = false };
         }
 
         return null;
     }
 
-    /// <summary>Reads the version that a write replaces, if it matters. Only an increment needs the value.</summary>
+    /// <summary>Reads the version that a write replaces, if it matters.</summary>
     private Task<ReadResult> ReadBaseAsync(SharedReads keys, TransactWrite write) =>
-        write.Increment is null && !write.Write.KeepsExpiry && !WriteRules.IsReportedDelete(_request, write)
-            ? NoRead
-            : keys.ReadAsync(
-                write.Keyspace,
-                write.Write.Key,
-                write.Increment is null ? ReadPurpose.Write : ReadPurpose.Value
-            );
+        WriteRules.NeedOf(_request, write) is { IsAny: true } need
+            ? keys.ReadAsync(write.Keyspace, write.Write.Key, need.Value ? ReadPurpose.Value : ReadPurpose.Write)
+            : NoRead;
 
     private static async Task<(TransactFound? Found, Failure? Failure)> FindAsync(
         TransactionCoordinator transaction,

@@ -41,9 +41,8 @@ internal sealed class RangeParts(TransactRequest request, Func<string, IKeyspace
             var write = request.Writes[i];
             if (Find(write.Keyspace, write.Write.Key, out var key) is not { } part)
                 return false;
-            part.Writes.Add(
-                new("", key.Equals(write.Write.Key) ? write.Write : write.Write with { Key = key }, write.Increment)
-            );
+            var routed = key.Equals(write.Write.Key) ? write.Write : write.Write with { Key = key };
+            part.Writes.Add(write with { Keyspace = "", Write = routed, Lease = null });
             part.WritePlaces.Add(i);
             var order =
                 stamped is null ? -1

@@ -124,7 +124,7 @@ public sealed partial class TransactionCoordinator
 
     private async ValueTask<Failure?> AcceptAllAsync(TransactWrite[] writes, TimeBudget budget)
     {
-        if (Array.Exists(writes, static write => write.Increment is not null || write.Lease is not null))
+        if (Array.Exists(writes, static write => !write.IsPlain || write.Lease is not null))
             return Invalid("a commit takes only deletes, and puts without a lease");
         foreach (var (keyspace, write, _) in writes)
         {

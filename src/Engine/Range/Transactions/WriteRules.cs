@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Transactions;
 
-/// <summary>The rules for keys and values, and the meaning of conditions and checks.</summary>
+/// <summary>The rules for keys and values, and the meaning of conditions, checks and writes.</summary>
 internal static class WriteRules
 {
     public static Failure? Check(string keyspace, KeyWrite write, CoordinatorContext context)
@@ -75,6 +75,35 @@ internal static class WriteRules
             _ => throw new ArgumentOutOfRangeException(nameof(check), check.Kind, "unknown check"),
         };
 
+    /// <summary>What a write needs of the version that it replaces.</summary>
+    public static StoredNeed NeedOf(TransactRequest request, TransactWrite write) =>
+        new(Value: !write.IsPlain, Expiry: write.Write.KeepsExpiry, Existence: IsReportedDelete(request, write));
+
+    /// <summary>What a write makes of the version that it replaces.</summary>
+    /// <param name="write">The write.</param>
+    /// <param name="stored">That version, as far as <see cref="NeedOf"/> asks for it; null if there is none.</param>
+    /// <param name="at">When it was read.</param>
+    /// <returns>The plain write for the log and the sum of an increment, or why the write is impossible.</returns>
+    public static (KeyWrite Write, long? Sum, Failure? Refusal) Make(
+        TransactWrite write,
+        ScanItem? stored,
+        Timestamp at
+    )
+    {
+        var plain = write.Write;
+        if (plain.KeepsExpiry && stored is { } replaced)
+            plain = plain.Expiring(replaced.ExpiresAt, at);
+        if (write.Increment is not { } by)
+            return (plain, null, null);
+        if (Increment.Make(plain, by, stored, at) is var (put, sum))
+            return (put, sum, null);
+        var refusal = Failure.NotApplied(
+            ErrorCode.NotAnInteger,
+            "an increment needs a 64-bit integer as the present value and as the result"
+        );
+        return (plain, null, refusal with { Keys = [new ConflictKey(write.Keyspace, plain.Key)] });
+    }
+
     /// <summary>Returns <see cref="TransactResult.Existed"/>.</summary>
     /// <param name="request">The request.</param>
     /// <param name="exists">Whether the key of the delete with this index exists.</param>
@@ -84,8 +113,21 @@ internal static class WriteRules
             : [];
 
     /// <summary>Whether a write is a delete whose result says if the key existed.</summary>
-    public static bool IsReportedDelete(TransactRequest request, TransactWrite write) =>
+    private static bool IsReportedDelete(TransactRequest request, TransactWrite write) =>
         request.ReportsExisted && write.Write.Kind == WriteKind.Delete;
 
     public static bool IsSystem(string keyspace) => keyspace.StartsWith("system.", StringComparison.Ordinal);
+}
+
+/// <summary>What must be read of the version that a write replaces.</summary>
+/// <param name="Value">Its value, from which the write computes the new value and its answer.</param>
+/// <param name="Expiry">Its expiry, which the write keeps.</param>
+/// <param name="Existence">Whether it exists, which only the answer tells.</param>
+internal readonly record struct StoredNeed(bool Value, bool Expiry, bool Existence)
+{
+    public bool IsAny => Value || Expiry || Existence;
+
+    public bool IsForWrite => Value || Expiry;
+
+    public bool IsForAnswer => Value || Existence;
 }

@@ -24,7 +24,7 @@ public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keysp
         write switch
         {
             { Lease: null } => null,
-            { Increment: not null } or { Write.Kind: not WriteKind.Put } => Failure.NotApplied(
+            { IsPlain: false } or { Write.Kind: not WriteKind.Put } => Failure.NotApplied(
                 ErrorCode.InvalidRequest,
                 "only a put can have a lease"
             ),

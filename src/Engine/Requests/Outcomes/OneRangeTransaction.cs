@@ -192,7 +192,7 @@ internal sealed class OneRangeTransaction(
             || (result.Reads.Count == request.Reads.Count && result.Increments.Count == request.Writes.Count)
         )
             return result;
-        if (request.Reads.Count == 0 && request.Writes.All(write => write.Increment is null))
+        if (request.Reads.Count == 0 && request.Writes.All(write => write.IsPlain))
             return result with { Increments = new long?[request.Writes.Count] };
         return RepeatedAnswers.Lost(result.Transaction, result.CommitTimestamp);
     }
