@@ -142,23 +142,32 @@ public sealed class GrainDbOptions
                 : null;
     }
 
-    internal NodeOptions ToNodeOptions() =>
-        new()
+    internal NodeOptions ToNodeOptions()
+    {
+        var node = new NodeOptions
         {
             Name = Node,
             DataDirectory = Path.GetFullPath(Path.Combine(DataDirectory, Node)),
             BootstrapNodes = Bootstrap.Count > 0 ? [.. Bootstrap] : [MemberSilo.Nobody],
-            Weight = Weight,
             HttpEndpoint = HttpPort is { } port ? $"http://{IPAddress.Loopback}:{port}" : null,
-            BackupDirectory =
-                string.IsNullOrEmpty(BackupDirectory) ? null
-                : BucketAddress.IsOne(BackupDirectory) ? BackupDirectory
-                : Path.GetFullPath(BackupDirectory),
-            BackupEvery = BackupEvery,
-            BackupFullEvery = BackupFullEvery,
-            BackupKeep = BackupKeep,
-            S3Endpoint = S3Endpoint,
-            S3Region = S3Region,
-            S3Encryption = S3Encryption,
         };
+        ApplyTo(node);
+        return node;
+    }
+
+    /// <summary>Copies all settings of a node except those that place it in its cluster.</summary>
+    internal void ApplyTo(NodeOptions node)
+    {
+        node.Weight = Weight;
+        node.BackupDirectory =
+            string.IsNullOrEmpty(BackupDirectory) ? null
+            : BucketAddress.IsOne(BackupDirectory) ? BackupDirectory
+            : Path.GetFullPath(BackupDirectory);
+        node.BackupEvery = BackupEvery;
+        node.BackupFullEvery = BackupFullEvery;
+        node.BackupKeep = BackupKeep;
+        node.S3Endpoint = S3Endpoint;
+        node.S3Region = S3Region;
+        node.S3Encryption = S3Encryption;
+    }
 }

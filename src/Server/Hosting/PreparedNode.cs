@@ -54,11 +54,7 @@ internal sealed class PreparedNode
         if (Options.FindProblem() is { } problem)
             throw new ArgumentException(problem, nameof(configure));
 
-        var given = Options.ToNodeOptions();
-        (_node.Weight, _node.BackupDirectory) = (given.Weight, given.BackupDirectory);
-        (_node.BackupEvery, _node.BackupFullEvery) = (given.BackupEvery, given.BackupFullEvery);
-        (_node.BackupKeep, _node.S3Endpoint, _node.S3Region) = (given.BackupKeep, given.S3Endpoint, given.S3Region);
-        _node.S3Encryption = given.S3Encryption;
+        Options.ApplyTo(_node);
         var storage = _storage.Copy(); // all nodes and all their starts share the original
         Options.ConfigureNode?.Invoke(_node, storage);
         place.ApplyTo(_node);

@@ -165,34 +165,17 @@ public sealed record NodePlan(
         );
     }
 
-    private static NodeOptions NodeOf(
-        ServerOptions options,
-        string name,
-        IReadOnlyList<string> bootstrap,
-        string url
-    ) =>
-        new()
+    private static NodeOptions NodeOf(ServerOptions options, string name, IReadOnlyList<string> bootstrap, string url)
+    {
+        var node = new NodeOptions
         {
             Name = name,
             DataDirectory = Path.Combine(options.DataDirectory, name),
             BootstrapNodes = bootstrap,
             HttpEndpoint = url,
-            MaxValueBytes = options.MaxValueBytes,
-            ClocksMayFreeze = options.ClocksMayFreeze,
-            SagaHttp = options.SagaHttp,
-            SagaRetention = options.SagaRetention,
-            Idempotency = options.Idempotency,
-            DeadNodeTimeout = options.DeadNodeTimeout,
-            BackupDirectory = options.BackupDirectory,
-            BackupEvery = options.Values.Get(Settings.BackupEvery),
-            BackupFullEvery = options.Values.Get(Settings.BackupFullEvery),
-            BackupKeep = options.Values.Get(Settings.BackupKeep),
-            S3Endpoint = options.Values.Get(Settings.S3Endpoint),
-            S3Region = options.Values.Get(Settings.S3Region),
-            S3Encryption = options.Values.Get(Settings.S3Encryption),
-            BackupBytesPerSecond = options.BackupBytesPerSecond,
-            MaxRangeBytes = options.MaxRangeBytes,
-            SplitAboveCores = options.SplitAboveCores,
             Version = ProgramVersion.Of(typeof(NodePlan).Assembly),
         };
+        options.Values.ApplyTo(node);
+        return node;
+    }
 }

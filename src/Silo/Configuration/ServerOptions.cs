@@ -1,8 +1,6 @@
 using System.Net;
 using GrainDb.Engine.Replication;
-using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Sagas.Http;
 using GrainDb.Membership.Starting;
 
 namespace GrainDb.Silo.Configuration;
@@ -49,8 +47,6 @@ public abstract record ServerOptions(SettingValues Values)
 
     public int MaxValueBytes => Values.Get(Settings.MaxValueBytes);
 
-    public bool ClocksMayFreeze => Values.Get(Settings.ClocksMayFreeze);
-
     public ReplicationOptions Replication =>
         ReplicationOptions.Default with
         {
@@ -75,31 +71,10 @@ public abstract record ServerOptions(SettingValues Values)
     /// <summary>Where backups are written and read; null for nowhere.</summary>
     public string? BackupDirectory => Values.Get(Settings.Backups);
 
-    public long BackupBytesPerSecond => Megabytes(Settings.BackupMegabytesPerSecond);
-
-    /// <summary>A range with more bytes than this is split.</summary>
-    public long MaxRangeBytes => Megabytes(Settings.MaxRangeMegabytes);
-
-    /// <summary>A range that keeps more processor cores busy than this is split; zero for never.</summary>
-    public double SplitAboveCores => Values.Get(Settings.SplitAboveCores);
-
     /// <summary>Lowest level of GrainDb's own log entries.</summary>
     public LogLevel LogLevel => Values.Get(Settings.LogLevel);
 
     public LogFormat LogFormat => Values.Get(Settings.LogFormat);
-
-    /// <summary>HTTP services that sagas can call.</summary>
-    public SagaHttpOptions SagaHttp => new(Values.Get(Settings.SagaTargets), Values.Get(Settings.SagaServices));
-
-    /// <summary>What ranges promise for idempotency keys.</summary>
-    public IdempotencyBounds Idempotency =>
-        new(TimeSpan.FromSeconds(Values.Get(Settings.IdempotencySeconds)), Megabytes(Settings.IdempotencyMegabytes));
-
-    /// <summary>How long ended sagas are kept.</summary>
-    public TimeSpan SagaRetention => TimeSpan.FromHours(Values.Get(Settings.SagaRetentionHours));
-
-    /// <summary>How long a node may be down before its replicas are made anew on others.</summary>
-    public TimeSpan DeadNodeTimeout => TimeSpan.FromMinutes(Values.Get(Settings.DeadNodeMinutes));
 
     /// <summary>The OpenTelemetry collector; null for none.</summary>
     public Uri? OtlpEndpoint => Values.Get(Settings.OtlpEndpoint);

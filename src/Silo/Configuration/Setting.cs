@@ -1,4 +1,5 @@
 using System.Globalization;
+using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Silo.Configuration;
 
@@ -55,6 +56,8 @@ public abstract class Setting(string key, SettingScope scope)
 
     /// <summary>Formats a value without secrets.</summary>
     internal abstract string Show(object? value);
+
+    internal abstract void ApplyTo(NodeOptions node, object? value);
 }
 
 /// <inheritdoc cref="Setting"/>
@@ -68,6 +71,11 @@ public sealed class Setting<T>(string key, SettingScope scope, Func<SettingText,
     /// <summary>Formats a value without secrets.</summary>
     public Func<T, string> Format { get; init; } =
         static value => Convert.ToString(value, CultureInfo.InvariantCulture)!;
+
+    /// <summary>Gives the value to each node of the process. Null if the program reads the setting itself.</summary>
+    public Action<NodeOptions, T>? Apply { get; init; }
+
+    internal override void ApplyTo(NodeOptions node, object? value) => Apply?.Invoke(node, (T)value!);
 
     internal override object? Parse(SettingText text) => parse(text);
 

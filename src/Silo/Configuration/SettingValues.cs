@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Silo.Configuration;
 
@@ -26,6 +27,13 @@ public sealed class SettingValues
 
     public SettingValues With(Setting setting, object? value, bool isGiven) =>
         new(_values.SetItem(setting, value), isGiven ? _given.Add(setting) : _given.Remove(setting));
+
+    /// <summary>Gives a node all values that are settings of a node.</summary>
+    internal void ApplyTo(NodeOptions node)
+    {
+        foreach (var setting in Settings.All.Where(_values.ContainsKey))
+            setting.ApplyTo(node, _values[setting]);
+    }
 
     /// <summary>Returns all values on one line, without secrets.</summary>
     public string Describe() =>

@@ -15,8 +15,7 @@ namespace GrainDb.Silo.Configuration;
 
 /// <summary>
 /// Declares every setting once, with its option, help and checks. A test compares <c>docs/operations/settings.md</c>
-/// with this list. To add a setting, declare it here, list it in <see cref="All"/>, and give it a property in
-/// <see cref="ServerOptions"/>.
+/// with this list. CONTRIBUTING.md has the steps for a new setting.
 /// </summary>
 public static class Settings
 {
@@ -289,6 +288,7 @@ public static class Settings
     )
     {
         Default = $"{KeyLimits.DefaultMaxValueBytes}",
+        Apply = (node, bytes) => node.MaxValueBytes = bytes,
     };
 
     public static readonly Setting<bool> ClocksMayFreeze = new("ClocksMayFreeze", SettingScope.Both, text =>
@@ -297,6 +297,7 @@ public static class Settings
     {
         Default = "false",
         Format = mayFreeze => mayFreeze ? "true" : "false",
+        Apply = (node, mayFreeze) => node.ClocksMayFreeze = mayFreeze,
     };
 
     public static readonly Setting<int> RetainedLogMegabytes = new(
@@ -344,6 +345,7 @@ public static class Settings
         Help =
             "directory of backups, s3://BUCKET/PREFIX or azure://CONTAINER/PREFIX; without it the\n"
             + "server neither backs up nor restores",
+        Apply = (node, place) => node.BackupDirectory = place,
     };
 
     public static readonly Setting<TimeSpan?> BackupEvery = new("BackupEvery", SettingScope.Both, text =>
@@ -357,6 +359,7 @@ public static class Settings
         Default = "",
         Format = every => Duration.Format(every!.Value),
         Help = "take a backup so often, as in 5m",
+        Apply = (node, time) => node.BackupEvery = time,
     };
 
     public static readonly Setting<TimeSpan> BackupFullEvery = new("BackupFullEvery", SettingScope.Both, BackupTime)
@@ -366,6 +369,7 @@ public static class Settings
         Default = Duration.Format(BackupSchedule.DefaultFullEvery),
         Format = Duration.Format,
         Help = "how often one of these is full; the others have only the changes",
+        Apply = (node, time) => node.BackupFullEvery = time,
     };
 
     public static readonly Setting<TimeSpan> BackupKeep = new("BackupKeep", SettingScope.Both, BackupTime)
@@ -375,6 +379,7 @@ public static class Settings
         Default = Duration.Format(BackupSchedule.DefaultKeep),
         Format = Duration.Format,
         Help = "delete those that only older moments need",
+        Apply = (node, time) => node.BackupKeep = time,
     };
 
     public static readonly Setting<string?> S3Endpoint = new("S3Endpoint", SettingScope.Both, text =>
@@ -386,6 +391,7 @@ public static class Settings
         Default = "",
         MayBeSecret = true,
         Help = "the store of an s3:// address, if it is not AWS",
+        Apply = (node, url) => node.S3Endpoint = url,
     };
 
     public static readonly Setting<string?> S3Region = new("S3Region", SettingScope.Both, text =>
@@ -396,6 +402,7 @@ public static class Settings
         Placeholder = "NAME",
         Default = "",
         Help = "the region of its bucket, in place of AWS_REGION",
+        Apply = (node, region) => node.S3Region = region,
     };
 
     public static readonly Setting<string?> S3Encryption = new("S3Encryption", SettingScope.Both, text =>
@@ -407,6 +414,7 @@ public static class Settings
         Default = "",
         MayBeSecret = true,
         Help = "have the store encrypt new backups: AES256, aws:kms or aws:kms=KEY",
+        Apply = (node, how) => node.S3Encryption = how,
     };
 
     public static readonly Setting<int> BackupMegabytesPerSecond = new(
@@ -416,6 +424,7 @@ public static class Settings
     )
     {
         Default = $"{NodeOptions.DefaultBackupBytesPerSecond >> 20}",
+        Apply = (node, megabytes) => node.BackupBytesPerSecond = (long)megabytes << 20,
     };
 
     public static readonly Setting<int> MaxRangeMegabytes = new(
@@ -425,6 +434,7 @@ public static class Settings
     )
     {
         Default = $"{NodeOptions.DefaultMaxRangeBytes >> 20}",
+        Apply = (node, megabytes) => node.MaxRangeBytes = (long)megabytes << 20,
     };
 
     public static readonly Setting<double> SplitAboveCores = new("SplitAboveCores", SettingScope.Both, text =>
@@ -432,6 +442,7 @@ public static class Settings
     )
     {
         Default = "1",
+        Apply = (node, cores) => node.SplitAboveCores = cores,
     };
 
     public static readonly Setting<IReadOnlySet<string>> SagaTargets = new("SagaTargets", SettingScope.Both, text =>
@@ -441,6 +452,7 @@ public static class Settings
         Default = "",
         MayBeSecret = true,
         Format = targets => Joined(targets.Order(StringComparer.Ordinal)),
+        Apply = (node, targets) => node.SagaHttp = node.SagaHttp with { AllowedTargets = targets },
     };
 
     public static readonly Setting<IReadOnlyList<HttpServiceOptions>> SagaServices = new(
@@ -451,6 +463,7 @@ public static class Settings
     {
         Default = "",
         Format = services => Joined(services.Select(service => service.Name)),
+        Apply = (node, services) => node.SagaHttp = node.SagaHttp with { Services = services },
     };
 
     public static readonly Setting<int> IdempotencySeconds = new(
@@ -460,6 +473,7 @@ public static class Settings
     )
     {
         Default = $"{(int)IdempotencyBounds.Default.Guarantee.TotalSeconds}",
+        Apply = (node, time) => node.Idempotency = node.Idempotency with { Guarantee = TimeSpan.FromSeconds(time) },
     };
 
     public static readonly Setting<int> IdempotencyMegabytes = new(
@@ -470,6 +484,7 @@ public static class Settings
     {
         Default = $"{IdempotencyBounds.Default.RoomBytes >> 20}",
         DefaultFor = _ => $"{NodeOptions.DefaultIdempotency.RoomBytes >> 20}",
+        Apply = (node, megabytes) => node.Idempotency = node.Idempotency with { RoomBytes = (long)megabytes << 20 },
     };
 
     public static readonly Setting<int> SagaRetentionHours = new(
@@ -479,6 +494,7 @@ public static class Settings
     )
     {
         Default = $"{7 * 24}",
+        Apply = (node, hours) => node.SagaRetention = TimeSpan.FromHours(hours),
     };
 
     /// <summary>Shorter than a restart takes would move ranges for nothing.</summary>
@@ -489,6 +505,7 @@ public static class Settings
     )
     {
         Default = "5",
+        Apply = (node, minutes) => node.DeadNodeTimeout = TimeSpan.FromMinutes(minutes),
     };
 
     /// <summary>

@@ -1,6 +1,5 @@
+using GrainDb.Grains.Hosting;
 using GrainDb.Membership.Starting;
-using GrainDb.Silo.Configuration;
-using Microsoft.Extensions.Configuration;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
@@ -18,15 +17,8 @@ public sealed class SagaServicesTests
         ("SagaServices:warehouse:Actions:count", ""),
     ];
 
-    private static ServerOptions Read(params (string Key, string? Value)[] configuration) =>
-        ServerOptionsReader.Read(
-            new ConfigurationBuilder()
-                .AddInMemoryCollection(
-                    configuration.Select(pair => KeyValuePair.Create($"GrainDb:{pair.Key}", pair.Value))
-                )
-                .Build(),
-            new Dictionary<string, string>()
-        );
+    private static NodeOptions Read(params (string Key, string? Value)[] configuration) =>
+        NodeSettingsTests.NodeWith(configuration);
 
     [Fact]
     public void By_default_there_are_none()

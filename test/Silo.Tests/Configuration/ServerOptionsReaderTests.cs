@@ -419,8 +419,8 @@ public sealed class ServerOptionsReaderTests
     [Fact]
     public void A_saga_that_has_ended_is_kept_for_a_week_or_as_long_as_somebody_says()
     {
-        Assert.Equal(TimeSpan.FromDays(7), Read([]).SagaRetention);
-        Assert.Equal(TimeSpan.FromHours(1), Read([], ("SagaRetentionHours", "1")).SagaRetention);
+        Assert.Equal(TimeSpan.FromDays(7), NodeSettingsTests.NodeWith().SagaRetention);
+        Assert.Equal(TimeSpan.FromHours(1), NodeSettingsTests.NodeWith(("SagaRetentionHours", "1")).SagaRetention);
     }
 
     [Fact]

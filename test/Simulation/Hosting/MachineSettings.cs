@@ -16,16 +16,10 @@ internal sealed class MachineSettings(string name, string region, Profile profil
 
     public string Region => region;
 
-    public bool IsWitness => false;
-
-    public double Weight => 1;
-
     public string DataDirectory { get; init; } = "/data";
 
     public IReadOnlyList<string> BootstrapNodes { get; init; } =
     [.. Enumerable.Range(0, profile.CatalogVoters).Select(Machine.NameOf)];
-
-    public string? HttpEndpoint => null;
 
     public IdempotencyBounds Idempotency => profile.Idempotency.Bounds;
 
@@ -36,8 +30,6 @@ internal sealed class MachineSettings(string name, string region, Profile profil
     public TimeSpan DeadNodeTimeout => profile.DeadNodeTimeout;
 
     public long MaxRangeBytes => profile.MaxRangeBytes;
-
-    public double SplitAboveCores => 1;
 
     public TimeSpan SplitAfter => TimeSpan.FromSeconds(1);
 
@@ -53,12 +45,6 @@ internal sealed class MachineSettings(string name, string region, Profile profil
     public TimeSpan BackupKeep => Backups?.Schedule?.Keep ?? BackupSchedule.DefaultKeep;
 
     public long BackupBytesPerSecond => profile.Backups?.BytesPerSecond ?? 1;
-
-    public string? S3Endpoint => null;
-
-    public string? S3Region => null;
-
-    public string? S3Encryption => null;
 
     public TimeSpan UnloadIdleAfter => profile.UnloadIdleAfter;
 

@@ -2,22 +2,25 @@ using GrainDb.Engine.State;
 
 namespace GrainDb.Engine.Storage;
 
-/// <summary>The settings of a node that the engine reads. <c>NodeOptions</c> describes them.</summary>
+/// <summary>
+/// The settings of a node that the engine reads. <c>NodeOptions</c> describes them. An optional one has a default body,
+/// so that the simulator names only what it varies.
+/// </summary>
 internal interface INodeSettings
 {
     string Name { get; }
 
     string Region { get; }
 
-    bool IsWitness { get; }
+    bool IsWitness => false;
 
-    double Weight { get; }
+    double Weight => 1;
 
     string DataDirectory { get; }
 
     IReadOnlyList<string> BootstrapNodes { get; }
 
-    string? HttpEndpoint { get; }
+    string? HttpEndpoint => null;
 
     IdempotencyBounds Idempotency { get; }
 
@@ -29,7 +32,7 @@ internal interface INodeSettings
 
     long MaxRangeBytes { get; }
 
-    double SplitAboveCores { get; }
+    double SplitAboveCores => 1;
 
     TimeSpan SplitAfter { get; }
 
@@ -43,9 +46,9 @@ internal interface INodeSettings
 
     long BackupBytesPerSecond { get; }
 
-    string? S3Endpoint { get; }
+    string? S3Endpoint => null;
 
-    string? S3Region { get; }
+    string? S3Region => null;
 
-    string? S3Encryption { get; }
+    string? S3Encryption => null;
 }
