@@ -5,6 +5,7 @@ using GrainDb.Engine.Replication;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wiring;
 using GrainDb.Grains.Hosting;

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Metrics;
 using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Grains.Node;

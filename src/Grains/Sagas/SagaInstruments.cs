@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Sagas;
 
 namespace GrainDb.Grains.Sagas;

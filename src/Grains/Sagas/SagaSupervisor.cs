@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Text.Json;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Keys;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Sagas;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text;
-using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Time;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Hosting;

@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Metrics;
 using GrainDb.Silo.Telemetry;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;

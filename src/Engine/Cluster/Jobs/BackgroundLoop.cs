@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Metrics;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 

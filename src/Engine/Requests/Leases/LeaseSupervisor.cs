@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;

@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Replicas;
 
 namespace GrainDb.Engine.Partitions;

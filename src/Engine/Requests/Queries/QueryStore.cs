@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Filters;
-using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Keys;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;

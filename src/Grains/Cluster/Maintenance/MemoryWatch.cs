@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using GrainDb.Engine;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Metrics;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;

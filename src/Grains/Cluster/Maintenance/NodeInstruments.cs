@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Feeds;
-using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Maintenance;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.State;

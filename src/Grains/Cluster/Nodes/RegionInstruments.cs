@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 
-namespace GrainDb.Engine.Jobs;
+namespace GrainDb.Engine.Metrics;
 
 /// <summary>The meter for metrics that all nodes of a process share.</summary>
 internal static class ProcessMeter

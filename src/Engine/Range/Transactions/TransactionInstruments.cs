@@ -1,9 +1,8 @@
 using System.Diagnostics.Metrics;
-using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Transactions;
+using GrainDb.Engine.Metrics;
 using GrainDb.Interfaces.Errors;
 
-namespace GrainDb.Grains.Transactions;
+namespace GrainDb.Engine.Transactions;
 
 /// <summary>What transactions measure.</summary>
 internal static class TransactionInstruments

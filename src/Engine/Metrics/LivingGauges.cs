@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 
-namespace GrainDb.Engine.Jobs;
+namespace GrainDb.Engine.Metrics;
 
 /// <summary>
 /// A node's meter that can have gauges whose series come and go, such as one for each index. OpenTelemetry has a fixed
