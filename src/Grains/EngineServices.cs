@@ -5,7 +5,6 @@ using GrainDb.Engine.Replication;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
-using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wiring;
 using GrainDb.Grains.Hosting;
@@ -153,7 +152,5 @@ internal static class EngineServices
             EventualCarrier = ActivatorUtilities.CreateInstance<EventualCarrier>(provider),
             Fronts = ActivatorUtilities.CreateInstance<TransactionFronts>(provider),
             Secrets = SecretNumbers.Next,
-            OnTransactionAnswered = TransactionInstruments.Answered,
-            OnClaimEnded = TransactionInstruments.ClaimEnded,
         };
 }

@@ -9,9 +9,7 @@ using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
-using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
@@ -82,11 +80,6 @@ internal sealed record NodeEnvironment
 
     /// <summary>Random numbers that nobody can guess, for the ids of transactions and leases.</summary>
     public required Func<ulong> Secrets { get; init; }
-
-    /// <summary>Gets how long a commit or a one-request transaction took, and why it did not commit.</summary>
-    public required Action<TimeSpan, Failure?> OnTransactionAnswered { get; init; }
-
-    public required Action<ClaimReport> OnClaimEnded { get; init; }
 
     /// <summary>
     /// Gets this node's requests per second, and returns the seconds of processor time that one of them has taken

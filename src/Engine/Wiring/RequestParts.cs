@@ -48,20 +48,20 @@ internal sealed class RequestParts : IDisposable
         Lookups = new(router, reads);
         Feeds = new(view, control.Requests, router, nodes, clock, time);
 
-        Open = new(Context, new(host.Storage.TransitBytes), host.OnTransactionAnswered);
+        Open = new(Context, new(host.Storage.TransitBytes));
         Coordinators = new(Context, Open, Regions, nodes, view, host.Fronts, time);
         Search = new(view, nodes, Coordinators, control.Elections, clock, time);
         Outcomes = new(Coordinators, Search, nodes, view, time);
         Recovery = new(Context.Ranges, Context.Resolutions, clock);
         Memories = new(leaders);
-        SystemTransactions = new(Context, view, router, host.OnTransactionAnswered);
+        SystemTransactions = new(Context, view, router);
 
         Participant = new(SystemTransactions, time, Context.Jitter);
         LeaseRanges = new LeaseRanges(Keys, SystemTransactions, view, router);
         var homes = new LeaseHomes(host.Settings, view, nodes, control.Keyspaces, time);
         Leases = new(LeaseRanges, Refusals, homes, replicas.Memory, Context, host.Bounds.MaxLeaseKeys, time);
         LeaseDirectory = new(LeaseRanges, view, time);
-        OneRequest = new(new(Context, view, router, host.OnTransactionAnswered), Refusals, Leases, time);
+        OneRequest = new(new(Context, view, router), Refusals, Leases, time);
         Indexes = new(control.Catalog, nodes, router, Keys, Lookups, SystemTransactions, clock, time)
         {
             Batch = host.Bounds.IndexBatch,
@@ -135,7 +135,6 @@ internal sealed class RequestParts : IDisposable
             AnchorRank = Regions.AnchorRank,
             QueueOf = Regions.QueueOf,
             AskQueue = async (range, claim) => await router.Leader(range).ClaimAsync(claim),
-            OnClaimEnded = host.OnClaimEnded,
             UnreachableRegionOf = Regions.UnreachableRegionOf,
             WithOrigin = Regions.WithOrigin,
             WithOwner = (id, owner) =>

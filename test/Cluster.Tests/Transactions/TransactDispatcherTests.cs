@@ -219,7 +219,7 @@ public sealed class TransactDispatcherTests : IAsyncLifetime
         };
 
     private async Task<TransactResult> RunAsync() =>
-        await new TransactDispatcher(_context, _ranges.Cache, _ranges.Calls, onAnswered: static (_, _) => { }).RunAsync(
+        await new TransactDispatcher(_context, _ranges.Cache, _ranges.Calls).RunAsync(
             new TransactRequest
             {
                 Checks = [new TransactCheck("wide", Flag, CheckKind.ValueEquals, Timestamp.Zero, "on"u8.ToArray())],

@@ -82,8 +82,6 @@ internal sealed class NodeProcess
                 Carrier = transport,
                 EventualCarrier = Calls,
                 Secrets = () => (ulong)random.NextInt64(),
-                OnTransactionAnswered = static (_, _) => { },
-                OnClaimEnded = static _ => { },
                 MeasureRequestCost = static _ => 0.25,
                 Profiler = RequestProfiler.None,
                 Logs = new NodeLog(machine, Process),

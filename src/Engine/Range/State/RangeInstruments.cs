@@ -1,14 +1,13 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Metrics;
 
 namespace GrainDb.Engine.State;
 
 /// <summary>Metrics of ranges. A process counts all its ranges together; a range id is never an attribute.</summary>
 internal static class RangeInstruments
 {
-    private static readonly Meter Meter = new("GrainDb");
-
     /// <summary>How many records one write and one fsync made durable. This determines the cost of writes.</summary>
-    public static readonly Histogram<long> BatchSize = Meter.CreateHistogram<long>(
+    public static readonly Histogram<long> BatchSize = ProcessMeter.Meter.CreateHistogram<long>(
         "graindb.wal.batch.size",
         "{record}",
         "Records made durable by one fsync.",
@@ -16,35 +15,35 @@ internal static class RangeInstruments
     );
 
     /// <summary>Versions that no snapshot could read any more, removed on leaders and followers.</summary>
-    public static readonly Counter<long> CollectedVersions = Meter.CreateCounter<long>(
+    public static readonly Counter<long> CollectedVersions = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.gc.versions",
         "{version}",
         "Versions removed by garbage collection."
     );
 
     /// <summary>The size of their keys and values.</summary>
-    public static readonly Counter<long> CollectedBytes = Meter.CreateCounter<long>(
+    public static readonly Counter<long> CollectedBytes = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.gc.bytes",
         "By",
         "Bytes of keys and values removed by garbage collection."
     );
 
     /// <summary>Counted by the leader or coordinator.</summary>
-    public static readonly Counter<long> RefusedKeys = Meter.CreateCounter<long>(
+    public static readonly Counter<long> RefusedKeys = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.idempotency.refused",
         "{request}",
         "Requests refused because there was no room for their idempotency key."
     );
 
     /// <summary>Counted by every replica.</summary>
-    public static readonly Counter<long> DroppedAnswers = Meter.CreateCounter<long>(
+    public static readonly Counter<long> DroppedAnswers = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.idempotency.dropped",
         "{answer}",
         "Stored answers dropped for lack of room while their idempotency key was guaranteed."
     );
 
     /// <summary>Counted by every replica.</summary>
-    public static readonly Counter<long> ForgottenKeys = Meter.CreateCounter<long>(
+    public static readonly Counter<long> ForgottenKeys = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.idempotency.forgotten",
         "{key}",
         "Idempotency keys that got no guarantee, as during an upgrade, and were forgotten for lack of room."

@@ -219,7 +219,7 @@ internal sealed class Claim : IDisposable
             { } since when _context.Time.GetElapsedTime(since) >= KeyQueue.LongestHold => ClaimEnd.Lapsed,
             _ => isAbandoned ? ClaimEnd.Abandoned : ClaimEnd.Released,
         };
-        _context.OnClaimEnded(new(place.Keyspace, end, place.Waited));
+        TransactionInstruments.ClaimEnded(place.Keyspace, end, place.Waited);
     }
 
     /// <summary>The keys of a claim that have the same queue.</summary>

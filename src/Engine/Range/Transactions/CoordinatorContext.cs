@@ -119,8 +119,6 @@ public sealed record CoordinatorContext
     internal Func<RangeId, RangeClaim, Task<ClaimResult>> AskQueue { get; init; } =
         static (_, _) => Task.FromResult(new ClaimResult());
 
-    internal Action<ClaimReport> OnClaimEnded { get; init; } = static _ => { };
-
     internal TimeBudget Budget(TimeSpan timeout) => new(Time, timeout);
 
     /// <summary>Returns a random number in [0, 1) for <see cref="Backoff"/>.</summary>

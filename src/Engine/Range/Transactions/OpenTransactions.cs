@@ -11,12 +11,7 @@ namespace GrainDb.Engine.Transactions;
 /// </summary>
 /// <param name="context">The node's context.</param>
 /// <param name="room">Limits the writes of all of them.</param>
-/// <param name="onAnswered">Gets how long a commit took, and why it failed.</param>
-internal sealed class OpenTransactions(
-    CoordinatorContext context,
-    WriteRoom room,
-    Action<TimeSpan, Failure?> onAnswered
-)
+internal sealed class OpenTransactions(CoordinatorContext context, WriteRoom room)
 {
     private const int MaxOutcomes = 200_000;
 
@@ -93,7 +88,7 @@ internal sealed class OpenTransactions(
         );
         var answer = await open.AnswerAsync(call, timeout);
         if (wasActive && answer is CommitResult commit)
-            onAnswered(context.Time.GetElapsedTime(started), commit.Failure);
+            TransactionInstruments.Answered(context.Time.GetElapsedTime(started), commit.Failure);
         if (!open.Coordinator.IsOver)
             return answer;
         End(open);

@@ -54,10 +54,13 @@ internal static class TransactionInstruments
         advice: new() { HistogramBucketBoundaries = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2] }
     );
 
-    public static void ClaimEnded(ClaimReport claim)
+    /// <param name="ofKeyspace">The keyspace of the claim's queue.</param>
+    /// <param name="how">How the claim ended.</param>
+    /// <param name="waited">How long it waited for other claims; null if none was in its way.</param>
+    public static void ClaimEnded(string ofKeyspace, ClaimEnd how, TimeSpan? waited)
     {
-        var keyspace = new KeyValuePair<string, object?>("keyspace", claim.Keyspace);
-        var end = claim.End switch
+        var keyspace = new KeyValuePair<string, object?>("keyspace", ofKeyspace);
+        var end = how switch
         {
             ClaimEnd.Released => "released",
             ClaimEnd.Abandoned => "abandoned",
@@ -65,8 +68,8 @@ internal static class TransactionInstruments
             _ => "denied",
         };
         Claims.Add(1, keyspace, new("end", end));
-        if (claim.Waited is { } waited)
-            ClaimWait.Record(waited.TotalSeconds, keyspace);
+        if (waited is { } time)
+            ClaimWait.Record(time.TotalSeconds, keyspace);
     }
 
     /// <param name="elapsed">How long it took.</param>

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Outcomes;
@@ -13,13 +12,7 @@ namespace GrainDb.Engine.Outcomes;
 /// <param name="context">The node's context.</param>
 /// <param name="catalog">The node's view.</param>
 /// <param name="router">The way to the ranges.</param>
-/// <param name="onAnswered">Gets how long a transaction took, and why it did not commit.</param>
-internal sealed class TransactDispatcher(
-    CoordinatorContext context,
-    ICatalog catalog,
-    RangeRouter router,
-    Action<TimeSpan, Failure?> onAnswered
-)
+internal sealed class TransactDispatcher(CoordinatorContext context, ICatalog catalog, RangeRouter router)
 {
     public async ValueTask<TransactResult> RunAsync(
         TransactRequest request,
@@ -55,7 +48,7 @@ internal sealed class TransactDispatcher(
                 : await new OneRequestTransaction(context, request).RunAsync(budget.Left, cancellationToken);
         if (writes && result.Committed)
             result = fence.Confirm(result);
-        onAnswered(budget.Elapsed, result.Failure);
+        TransactionInstruments.Answered(budget.Elapsed, result.Failure);
         return result;
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
@@ -253,15 +254,13 @@ internal sealed record BalancerOptions(TimeSpan BalanceAfter);
 /// <summary>What ranges that changed their nodes have moved.</summary>
 internal static class BalancerInstruments
 {
-    private static readonly Meter Meter = new("GrainDb");
-
-    public static readonly Counter<long> Moved = Meter.CreateCounter<long>(
+    public static readonly Counter<long> Moved = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.balancer.moved",
         "By",
         "Bytes that completed operations have sent to new replicas."
     );
 
-    public static readonly Counter<long> Forecast = Meter.CreateCounter<long>(
+    public static readonly Counter<long> Forecast = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.balancer.forecast",
         "By",
         "Bytes that completed operations were expected to send."

@@ -1,11 +1,6 @@
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>What became of a claim in one queue, for metrics.</summary>
-/// <param name="Keyspace">The keyspace of that queue.</param>
-/// <param name="End">How it ended.</param>
-/// <param name="Waited">How long it waited for other claims; null if none was in its way.</param>
-internal readonly record struct ClaimReport(string Keyspace, ClaimEnd End, TimeSpan? Waited);
-
 internal enum ClaimEnd
 {
     /// <summary>It was granted, and its transaction came to a commit or a conflict in time.</summary>
