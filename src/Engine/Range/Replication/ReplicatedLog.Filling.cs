@@ -39,7 +39,7 @@ internal sealed partial class ReplicatedLog
             : answer.Outcome == AppendOutcome.Accepted && !request.Records.IsEmpty && answer.DurableLsn < _start;
 
     /// <summary>The peer has just answered.</summary>
-    private void NoteFilling(Peer peer)
+    public void NoteFilling(Peer peer)
     {
         Debug.Assert(_gate.IsHeldByCurrentThread);
         if (ReplicationFaults.BreakOffTransfers)

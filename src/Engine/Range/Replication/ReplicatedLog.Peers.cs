@@ -26,7 +26,7 @@ internal sealed partial class ReplicatedLog
     private readonly record struct Sending(long Number, long At, bool IsBesideSnapshot, bool IsPipelined);
 
     /// <summary>What a follower must have to count for the next commit.</summary>
-    private Lsn Needed
+    public Lsn Needed
     {
         get
         {
@@ -36,7 +36,7 @@ internal sealed partial class ReplicatedLog
     }
 
     /// <summary>Sends what is due to each peer without a request under way. Any thread, no lock held.</summary>
-    private void Pump()
+    public void Pump()
     {
         Debug.Assert(!_gate.IsHeldByCurrentThread);
         try
@@ -221,7 +221,7 @@ internal sealed partial class ReplicatedLog
                 || !log.TryGetEpoch(prev, out var prevEpoch)
             )
             {
-                _ = SendSnapshotAsync(peer);
+                _ = _snapshots.SendAsync(peer);
                 return;
             }
 
@@ -243,7 +243,7 @@ internal sealed partial class ReplicatedLog
         }
         catch (LogTruncatedException)
         {
-            _ = SendSnapshotAsync(peer);
+            _ = _snapshots.SendAsync(peer);
             return;
         }
         catch (Exception exception) when (exception is IOException or LogReplacedException)
@@ -274,7 +274,7 @@ internal sealed partial class ReplicatedLog
         {
             var answer = await _transport.AppendAsync(peer.Replica, request);
             if (isCopy)
-                await PaceCopyAsync(peer, sending.At, request.Records.Length);
+                await _snapshots.PaceCopyAsync(peer, sending.At, request.Records.Length);
             OnAnswer(peer, request, sending, answer);
         }
         catch (OutOfMemoryException)
@@ -343,7 +343,7 @@ internal sealed partial class ReplicatedLog
                 peer.SentBytes += request.Records.Length;
                 Acknowledge(peer, answer.DurableLsn, sending, request.LeaseTimestamp);
                 if (answer.RepairFrom is { } from)
-                    BeginRepair(peer, from);
+                    _snapshots.BeginRepair(peer, from);
                 break;
             case AppendOutcome.Gap or AppendOutcome.Conflict when sending.IsBesideSnapshot:
                 break; // the position that it names may be from before the snapshot's last block
@@ -357,12 +357,29 @@ internal sealed partial class ReplicatedLog
                 OnRecovering(peer, answer.Recovery);
                 break;
             case AppendOutcome.UnknownReplica:
-                peer.LostAfter ??= _sendNumber;
+                NoteLost(peer);
                 break;
             default:
                 return new DeposedException($"{peer.Replica.Node} follows epoch {answer.PromisedEpoch}");
         }
         return null;
+    }
+
+    /// <summary>The peer has said that it is lost for good.</summary>
+    public void NoteLost(Peer peer)
+    {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        peer.LostAfter ??= _sendNumber;
+    }
+
+    /// <summary>
+    /// False for a peer that was removed. The same replica may be a peer again with its own transfer, and two transfers
+    /// would undo each other.
+    /// </summary>
+    public bool IsWanted(Peer peer)
+    {
+        lock (_gate)
+            return _ended is null && _peers.GetValueOrDefault(peer.Replica.Id) == peer;
     }
 
     private void Acknowledge(Peer peer, Lsn durable, Sending sending, Timestamp lease)
@@ -412,5 +429,6 @@ internal sealed partial class ReplicatedLog
 
     private static Lsn Max(Lsn left, Lsn right) => left > right ? left : right;
 
-    private long After(TimeSpan span) => _time.GetTimestamp() + (long)(span.TotalSeconds * _time.TimestampFrequency);
+    /// <summary>The monotonic timestamp that lies so far ahead.</summary>
+    public long After(TimeSpan span) => _time.GetTimestamp() + (long)(span.TotalSeconds * _time.TimestampFrequency);
 }

@@ -21,6 +21,7 @@ namespace GrainDb.Engine.Replication;
 /// what had been sent has an unknown outcome.
 /// </para>
 /// Flushing, lingering, peers, pipelining, readers, leases and membership stand in the other parts of this class.
+/// <see cref="SnapshotSender"/> serves the replicas that the log cannot serve.
 /// </summary>
 // Its buffers are managed memory, and a flush may still be reading one when leadership is over.
 #pragma warning disable CA1001
@@ -37,6 +38,7 @@ internal sealed partial class ReplicatedLog
     private readonly Action _flush;
     private readonly Func<Guid, ulong> _matchOf;
     private readonly BatchRest _rest;
+    private readonly SnapshotSender _snapshots;
     private readonly ITimer _restTimer;
     private readonly Lsn _start;
     private readonly Epoch _startPrevEpoch;
@@ -100,6 +102,7 @@ internal sealed partial class ReplicatedLog
         _startCommit = acceptor.Applier.CommitLsn;
         _configuration = acceptor.Configuration;
         _ownConfigurations.Add((_sealed, _configuration));
+        _snapshots = new(this, _gate, acceptor, transport, _schedule, time);
         Room = new(acceptor.Id, _peers, () => _configuration, _gate);
         lock (_gate)
             SetPeers();

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
@@ -7,8 +8,16 @@ namespace GrainDb.Engine.Replication;
 /// <summary>
 /// Sends the newest checkpoint, block by block, to a replica that lacks more than the log has. Heartbeats go on
 /// meanwhile, so the replica misses no leader however long a block, a pause or the opening of the checkpoint takes.
+/// It shares the peers with its leader's log, and changes them only under the log's lock, which is the gate.
 /// </summary>
-internal sealed partial class ReplicatedLog
+internal sealed class SnapshotSender(
+    ReplicatedLog log,
+    Lock gate,
+    ReplicaAcceptor acceptor,
+    IReplicaTransport transport,
+    Action<Action> schedule,
+    TimeProvider time
+)
 {
     /// <summary>After so many unanswered blocks in a row the transfer pauses. The next attempt continues it.</summary>
     private const int MaxSilentBlocks = 3;
@@ -17,13 +26,13 @@ internal sealed partial class ReplicatedLog
     /// <summary>Shorter pauses are added up.</summary>
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(10);
 
-    private async Task SendSnapshotAsync(Peer peer)
+    public async Task SendAsync(Peer peer)
     {
         Lsn? installed = null;
-        lock (_gate)
+        lock (gate)
         {
             (peer.IsTakingSnapshot, peer.InFlight) = (true, false);
-            peer.Lag.NoteSnapshot(Needed, _time.GetTimestamp());
+            peer.Lag.NoteSnapshot(log.Needed, time.GetTimestamp());
         }
 
         try
@@ -34,25 +43,66 @@ internal sealed partial class ReplicatedLog
         }
         catch (Exception exception)
         {
-            lock (_gate)
+            lock (gate)
                 // It is asked again, and will say again that it needs one.
                 (peer.Detail, peer.FailedBlock) = ($"no snapshot for it: {exception.Message}", peer.FailedBlock ?? 0);
         }
         finally
         {
-            lock (_gate)
+            lock (gate)
             {
                 peer.IsTakingSnapshot = false;
                 if (installed is { } lsn)
                     (peer.Next, peer.FailedBlock) = (lsn.Next, null);
-                peer.RetryAt = After(_options.RetryPause);
+                peer.RetryAt = log.After(acceptor.Options.RetryPause);
             }
         }
 
-        Pump();
+        log.Pump();
     }
 
-    private SnapshotSource? OpenSnapshot() => SnapshotSource.Open(_acceptor.Replica.Log, _acceptor.Replica.RunFiles);
+    /// <summary>
+    /// Sends a sound copy of the state to a follower with a damaged run. Replicas flush at different times, so none has
+    /// the same block. The follower gets its appends meanwhile, and so damage costs no quorum.
+    /// </summary>
+    public void BeginRepair(Peer peer, Lsn from)
+    {
+        Debug.Assert(gate.IsHeldByCurrentThread);
+        var replica = acceptor.Replica;
+        if (time.GetTimestamp() < peer.RepairAt || peer.IsTakingSnapshot || replica.HasDamagedRun)
+            return;
+        var wanted = from == Lsn.Zero ? from.Next : from;
+        if (replica.Log.CheckpointLsn < wanted)
+        {
+            replica.WantedCheckpoint = wanted;
+            return;
+        }
+
+        peer.RepairAt = long.MaxValue;
+        schedule(() => _ = RepairAsync(peer));
+    }
+
+    private async Task RepairAsync(Peer peer)
+    {
+        try
+        {
+            using var source = OpenSnapshot();
+            if (source is not null)
+                await SendBlocksAsync(peer, source, isRepair: true);
+        }
+        catch (Exception exception)
+        {
+            lock (gate) // It asks again with its next answer.
+                peer.Detail = $"no sound copy for it: {exception.Message}";
+        }
+        finally
+        {
+            lock (gate)
+                (peer.RepairAt, peer.FailedBlock) = (log.After(acceptor.Options.LeaseDuration), null);
+        }
+    }
+
+    private SnapshotSource? OpenSnapshot() => SnapshotSource.Open(acceptor.Replica.Log, acceptor.Replica.RunFiles);
 
     /// <returns>Whether everything is installed.</returns>
     private async Task<bool> SendBlocksAsync(Peer peer, SnapshotSource source, bool isRepair)
@@ -60,21 +110,21 @@ internal sealed partial class ReplicatedLog
         var (checkpoint, count) = (source.Checkpoint, source.Count);
         var silent = 0;
         var wasUnable = false;
-        var began = _time.GetTimestamp();
+        var began = time.GetTimestamp();
         var due = TimeSpan.Zero;
         for (var index = 0; index < count; )
         {
             await PaceAsync(began, due);
-            if (!IsWanted(peer) || (isRepair && peer.IsTakingSnapshot))
+            if (!log.IsWanted(peer) || (isRepair && peer.IsTakingSnapshot))
                 return false;
             var block = await source.ReadAsync(index);
-            var answer = await _transport.SnapshotAsync(
+            var answer = await transport.SnapshotAsync(
                 peer.Replica,
                 new SnapshotChunk
                 {
                     Replica = peer.Replica.Id,
-                    Epoch = Epoch,
-                    Sender = Candidate,
+                    Epoch = log.Epoch,
+                    Sender = log.Candidate,
                     Lsn = checkpoint.Lsn,
                     LsnEpoch = checkpoint.Epoch,
                     Timestamp = checkpoint.Timestamp,
@@ -93,7 +143,7 @@ internal sealed partial class ReplicatedLog
                 case null
                 or AppendOutcome.Unable when checkpoint.HasRuns && index > 0 && ++silent < MaxFailedBlocksOfRuns:
                     wasUnable |= answer is not null;
-                    await Task.Delay(_options.RetryPause, _time);
+                    await Task.Delay(acceptor.Options.RetryPause, time);
                     break;
                 case AppendOutcome.Accepted when wasUnable && answer.NextIndex < index:
                     goto default; // it has given the transfer up, as on a full disk
@@ -101,7 +151,7 @@ internal sealed partial class ReplicatedLog
                 case null when ++silent < MaxSilentBlocks:
                     break;
                 case null:
-                    lock (_gate)
+                    lock (gate)
                     {
                         peer.IsSilent = true; // the checkpoint is not opened again before it answers
                         peer.FailedBlock ??= 0; // heartbeats alone do not hold the range until it takes a block
@@ -116,14 +166,14 @@ internal sealed partial class ReplicatedLog
                     NoteBlock(peer, block.Length, index);
                     break;
                 case AppendOutcome.Refused:
-                    End(new DeposedException($"{peer.Replica.Node} follows epoch {answer.PromisedEpoch}"));
+                    log.End(new DeposedException($"{peer.Replica.Node} follows epoch {answer.PromisedEpoch}"));
                     return false;
                 case AppendOutcome.UnknownReplica:
-                    lock (_gate)
-                        peer.LostAfter ??= _sendNumber;
+                    lock (gate)
+                        log.NoteLost(peer);
                     return false;
                 default:
-                    lock (_gate)
+                    lock (gate)
                         peer.FailedBlock = Math.Max(index, peer.FailedBlock ?? 0);
                     return false;
             }
@@ -133,41 +183,33 @@ internal sealed partial class ReplicatedLog
     }
 
     /// <summary>
-    /// False for a peer that was removed. The same replica may be a peer again with its own transfer, and two transfers
-    /// would undo each other.
-    /// </summary>
-    private bool IsWanted(Peer peer)
-    {
-        lock (_gate)
-            return _ended is null && _peers.GetValueOrDefault(peer.Replica.Id) == peer;
-    }
-
-    /// <summary>
     /// It answers, so the log keeps what it will need next; and whoever waits for it sees that it gets on.
     /// </summary>
     private void NoteBlock(Peer peer, int bytes, int nextBlock)
     {
-        lock (_gate)
+        lock (gate)
         {
-            peer.HeardAt = _time.GetTimestamp();
+            peer.HeardAt = time.GetTimestamp();
             peer.SnapshotBlocks++;
             peer.SentBytes += bytes;
             if (nextBlock <= peer.FailedBlock)
                 return;
             peer.FailedBlock = null;
-            NoteFilling(peer);
+            log.NoteFilling(peer);
         }
     }
 
     private TimeSpan TimeToCopy(int bytes) =>
-        TimeSpan.FromSeconds(bytes / (_options.MaxSnapshotBytesPerSecond * (_options.Pace?.Next() ?? 1)));
+        TimeSpan.FromSeconds(
+            bytes / (acceptor.Options.MaxSnapshotBytesPerSecond * (acceptor.Options.Pace?.Next() ?? 1))
+        );
 
     /// <summary>Holds the records that a newcomer copies from the log to the rate of snapshots.</summary>
-    private async Task PaceCopyAsync(Peer peer, long sentAt, int bytes)
+    public async Task PaceCopyAsync(Peer peer, long sentAt, int bytes)
     {
         var due = peer.CopyAhead + TimeToCopy(bytes);
         await PaceAsync(sentAt, due);
-        peer.CopyAhead = TimeSpan.FromTicks(Math.Max(0, (due - _time.GetElapsedTime(sentAt)).Ticks));
+        peer.CopyAhead = TimeSpan.FromTicks(Math.Max(0, (due - time.GetElapsedTime(sentAt)).Ticks));
     }
 
     /// <summary>Limits the rate, so that requests get disk and network.</summary>
@@ -175,8 +217,8 @@ internal sealed partial class ReplicatedLog
     /// <param name="due">How long it should have taken until now.</param>
     private async Task PaceAsync(long began, TimeSpan due)
     {
-        var pause = due - _time.GetElapsedTime(began);
+        var pause = due - time.GetElapsedTime(began);
         if (pause >= ShortestPause)
-            await Task.Delay(pause, _time);
+            await Task.Delay(pause, time);
     }
 }
