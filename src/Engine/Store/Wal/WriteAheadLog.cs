@@ -316,7 +316,7 @@ public sealed partial class WriteAheadLog : IDisposable
         try
         {
             // Recovery has made all records durable, and the slot that it read may be only in the system's cache.
-            if (!log.Recovery.ClosedCleanly || log._end.Claim.Last < log._lastLsn)
+            if (!log.Recovery.ClosedCleanly || log._end.Durable.Last < log._lastLsn)
                 log._end.Raise(log._lastLsn);
             return log;
         }
@@ -453,7 +453,7 @@ public sealed partial class WriteAheadLog : IDisposable
     /// </summary>
     internal void MarkVital(Lsn lsn)
     {
-        if (lsn > _end.Claim.Vital)
+        if (lsn > _end.Durable.Vital)
             _end.Raise(lsn, vital: lsn);
     }
 

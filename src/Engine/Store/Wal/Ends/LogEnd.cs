@@ -29,23 +29,23 @@ internal sealed class LogEnd(IWalFileSystem files, string directory, Guid incarn
 
     // Guards the following fields, and is held while the slot is written.
     private readonly Lock _writing = new();
-    private LogClaim _claim;
+    private DurableEnd _durable;
     private bool _exists;
     private bool _needsSync;
     private bool _isAbandoned;
 
-    public LogClaim Claim
+    public DurableEnd Durable
     {
         get
         {
             lock (_writing)
-                return _claim;
+                return _durable;
         }
     }
 
     public static string PathIn(string directory) => Path.Combine(directory, WalFileNames.End);
 
-    public static LogClaim Decode(ReadOnlySpan<byte> bytes, Guid incarnation)
+    public static DurableEnd Decode(ReadOnlySpan<byte> bytes, Guid incarnation)
     {
         var (last, vital, isClosed) = EndSlot.Decode(bytes, SaltOf(incarnation));
         return new(new(last), new(vital), isClosed);
@@ -76,20 +76,23 @@ internal sealed class LogEnd(IWalFileSystem files, string directory, Guid incarn
         lock (_syncing)
             lock (_writing)
             {
-                (_claim, _exists) = (Decode(bytes, incarnation), bytes is not null);
+                (_durable, _exists) = (Decode(bytes, incarnation), bytes is not null);
                 _isNameDurable = _exists && isDirectorySynced;
             }
     }
 
     /// <summary>Notes that the segments have these records durably. A kill of the process cannot undo that.</summary>
     /// <param name="last">The last of them.</param>
-    /// <param name="vital">See <see cref="LogClaim.Vital"/>; zero leaves it as it is.</param>
+    /// <param name="vital">See <see cref="DurableEnd.Vital"/>; zero leaves it as it is.</param>
     public void Raise(Lsn last, Lsn vital = default)
     {
         lock (_writing)
         {
-            _claim = new(last > _claim.Last ? last : _claim.Last, vital > _claim.Vital ? vital : _claim.Vital);
-            Debug.Assert(_claim.Vital <= _claim.Last);
+            _durable = new(
+                last > _durable.Last ? last : _durable.Last,
+                vital > _durable.Vital ? vital : _durable.Vital
+            );
+            Debug.Assert(_durable.Vital <= _durable.Last);
             if (_isAbandoned)
                 return;
             AskForSync();
@@ -107,13 +110,13 @@ internal sealed class LogEnd(IWalFileSystem files, string directory, Guid incarn
     }
 
     /// <summary>Durably makes this record the last one that the slot claims. Needs no disk space.</summary>
-    /// <exception cref="IOException">The old claim may still stand, so no record may be removed.</exception>
+    /// <exception cref="IOException">The old end may still stand, so no record may be removed.</exception>
     public void Reset(Lsn last)
     {
         lock (_syncing)
             lock (_writing)
             {
-                _claim = new(last, _claim.Vital < last ? _claim.Vital : last);
+                _durable = new(last, _durable.Vital < last ? _durable.Vital : last);
                 if (files.IsMissing(_path))
                     return;
                 using var file = files.Open(_path);
@@ -151,9 +154,9 @@ internal sealed class LogEnd(IWalFileSystem files, string directory, Guid incarn
     {
         lock (_writing)
         {
-            if (!_claim.IsClosed)
+            if (!_durable.IsClosed)
                 AskForSync();
-            _claim = _claim with { IsClosed = true };
+            _durable = _durable with { IsClosed = true };
         }
     }
 
@@ -217,6 +220,6 @@ internal sealed class LogEnd(IWalFileSystem files, string directory, Guid incarn
     private void Write(IWalFile file)
     {
         Debug.Assert(_writing.IsHeldByCurrentThread);
-        new EndSlot(_claim.Last.Value, _claim.Vital.Value, _claim.IsClosed).WriteTo(file, _salt);
+        new EndSlot(_durable.Last.Value, _durable.Vital.Value, _durable.IsClosed).WriteTo(file, _salt);
     }
 }

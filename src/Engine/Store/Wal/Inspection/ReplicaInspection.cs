@@ -64,16 +64,16 @@ internal sealed class ReplicaInspection(
 
         CheckAgainst(newestCheckpoint);
         var last = _scans[^1].Scan;
-        var claim = LogEnd.Decode(slot, last.Header.Incarnation);
+        var durable = LogEnd.Decode(slot, last.Header.Incarnation);
         if (details)
-            output.WriteLine($"  {WalFileNames.End}: durable up to lsn {claim.Last}");
+            output.WriteLine($"  {WalFileNames.End}: durable up to lsn {durable.Last}");
         if (names.Contains(WalFileNames.SuffixTruncation))
         {
             output.WriteLine($"note {directory}: a suffix truncation is pending; the next start completes it");
-            claim = default;
+            durable = default;
         }
 
-        CheckEnd(_scans[^1].Path, last, claim);
+        CheckEnd(_scans[^1].Path, last, durable);
         output.WriteLine(
             $"{(Problems == 0 ? "ok" : "bad")} {directory} range {last.Header.Range} incarnation "
                 + $"{last.Header.Incarnation} segments {_scans.Count} records {_scans.Sum(s => s.Scan.Records)} "
@@ -82,11 +82,11 @@ internal sealed class ReplicaInspection(
         );
     }
 
-    private void CheckEnd(string path, SegmentScan last, LogClaim claim)
+    private void CheckEnd(string path, SegmentScan last, DurableEnd durable)
     {
         if (last.LaterFrame is not null || last.IsCorrupt || last.Sealed)
             return; // reported with the segments
-        if (claim.FindLoss(path, last) is { } loss)
+        if (durable.FindLoss(path, last) is { } loss)
             Problem(loss.File, loss.Offset, loss.Reason);
         else if (last.TailBytes > 0)
             output.WriteLine(

@@ -138,7 +138,7 @@ internal sealed class LogRecovery(SegmentFiles files, LogEnd end, RangeId range,
             throw new WalCorruptionException(path, corruption.Offset, corruption.Reason);
         if (next is not null && FindGap(scan, next.Header) is { } gap)
             throw new WalCorruptionException(Path.Combine(files.Directory, _scans[i + 1].Name), 0, gap);
-        if (next is null && end.Claim.FindLoss(path, scan) is { } loss)
+        if (next is null && end.Durable.FindLoss(path, scan) is { } loss)
             throw loss;
 
         if (next is null)

@@ -9,9 +9,9 @@ namespace GrainDb.Engine.Wal;
 /// The last record without which the owner cannot go on under its id, even if it knows of the loss; zero for none.
 /// </param>
 /// <param name="IsClosed">Whether the log was closed after its last append, so that a start need not read it.</param>
-internal readonly record struct LogClaim(Lsn Last, Lsn Vital, bool IsClosed = false)
+internal readonly record struct DurableEnd(Lsn Last, Lsn Vital, bool IsClosed = false)
 {
-    /// <summary>Compares a log with this claim.</summary>
+    /// <summary>Compares a log with this end.</summary>
     /// <param name="path">The log's last segment.</param>
     /// <param name="scan">What that has.</param>
     /// <returns>Null if the log has all that was durable.</returns>
