@@ -33,7 +33,7 @@ internal sealed class KeyQueue(TimeProvider time, Func<bool> hasEnded)
     /// <summary>Who waits for an older holder blocks nobody, or that holder would delay keys of others.</summary>
     public static readonly TimeSpan StallingHold = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan SweepInterval = ClaimLine.SlowTurn;
+    private static readonly TimeSpan SweepInterval = ClaimLine.SlowHold;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, ClaimLine> _lines = [];

@@ -135,7 +135,7 @@ public sealed class KeyQueueTests
     public void Readers_do_not_join_slow_readers_while_a_writer_waits()
     {
         Assert.Equal([true, false, true], [Holds(1, "A"), Holds(2, "a"), Holds(3, "A")]);
-        Pass(ClaimLine.SlowTurn);
+        Pass(ClaimLine.SlowHold);
         Assert.False(Holds(4, "A"));
     }
 
