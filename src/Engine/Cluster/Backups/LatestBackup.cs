@@ -45,17 +45,17 @@ internal static class LatestBackup
         database = [.. Prefer(database, own.ToHashSet().Contains)];
         var before = EventualMoment.LastBefore(database, request);
         var chosen = before ?? Of(database);
-        LatestDoubts.RefuseDamaged(listing, chosen, request, goesBack: before is not null);
+        LatestBackupChecks.RefuseDamaged(listing, chosen, request, goesBack: before is not null);
         if (
             chosen.Database == ownDatabase
             || (request.Database is null && origins?.Any(origin => origin.Database == chosen.Database) == true)
         )
-            LatestDoubts.RefuseOutdated(listing, chosen, request, ownDatabase, jobs ?? []);
-        LatestDoubts.RefuseFork(own, request, line =>
+            LatestBackupChecks.RefuseOutdated(listing, chosen, request, ownDatabase, jobs ?? []);
+        LatestBackupChecks.RefuseFork(own, request, line =>
             EventualMoment.LastBefore(line, request) ?? Of(Prefer(line, database.Contains))
         );
         if (before is not null)
-            LatestDoubts.RefuseHole(own, before, request.At);
+            LatestBackupChecks.RefuseHole(own, before, request.At);
         if (request.Keyspace is null)
             RequireAllKeyspaces(chosen, database, request.At);
         return chosen;

@@ -165,7 +165,7 @@ internal sealed class CatalogSnapshot
 
     public DeletedCommitsRow DeletedCommits { get; }
 
-    /// <summary>When the last keyspaces were deleted (<see cref="LostKeys"/>).</summary>
+    /// <summary>When the last keyspaces were deleted (<see cref="LostIdempotencyKeys"/>).</summary>
     public DeletedCommitsRow DeletedKeyspaces { get; }
 
     /// <summary>Operations that run, and the last that ended.</summary>

@@ -4,8 +4,8 @@ namespace GrainDb.Engine.Catalog;
 
 /// <summary>
 /// What is left of the transactions that deleted keyspaces have decided. Their outcomes went with the ranges, so nobody
-/// may call a transaction aborted that could be among them. The row of <see cref="LostKeys"/> has the same form, with
-/// the time of each deletion in place of the last commit.
+/// may call a transaction aborted that could be among them. The row of <see cref="LostIdempotencyKeys"/> has the
+/// same form, with the time of each deletion in place of the last commit.
 /// </summary>
 /// <param name="Last">The last commit of each such keyspace, by its name.</param>
 /// <param name="Unnamed">The last commit of the keyspaces for which there was no room; zero for none.</param>

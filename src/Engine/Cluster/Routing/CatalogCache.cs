@@ -106,7 +106,7 @@ internal sealed class CatalogCache : ICatalog
 
     /// <remarks>If the clock's last timestamp is old, keys only count as lost for longer.</remarks>
     public Failure? FindLostKeys(string name) =>
-        _current is { } view ? LostKeys.Find(view, name, _clock.Last.Add(-KeyGuarantee)) : null;
+        _current is { } view ? LostIdempotencyKeys.Find(view, name, _clock.Last.Add(-KeyGuarantee)) : null;
 
     /// <summary>Returns the id for a new write to any range; none while this node has no timestamps yet.</summary>
     public WriteId NewWriteId() => _clock.IsSettled ? new(_clock.Now(), _sender) : WriteId.None;

@@ -16,7 +16,7 @@ internal sealed class StoredBackups(NodeStore nodeStore, IScheduler threads, Tim
     /// <summary>A store that fails for so many files fails as a whole. Each of them may cost a time limit.</summary>
     private const int MaxUnread = 16;
 
-    private readonly AsyncSlots _slot = new(1, time);
+    private readonly FairSemaphore _oneAtATime = new(1, time);
     private readonly ConcurrentDictionary<StoredBackup, BackupEntry> _known = new();
 
     public IBackupStore Store => nodeStore.Get();
@@ -52,7 +52,7 @@ internal sealed class StoredBackups(NodeStore nodeStore, IScheduler threads, Tim
     private async Task<T> ReadAloneAsync<T>(Func<IBackupStore, Task<T>> read, CancellationToken cancellationToken)
     {
         var store = Store;
-        await _slot.EnterAsync(cancellationToken);
+        await _oneAtATime.EnterAsync(cancellationToken);
         var reading = InSlotAsync();
         reading.Abandon();
         return await reading.WaitAsync(cancellationToken);
@@ -65,7 +65,7 @@ internal sealed class StoredBackups(NodeStore nodeStore, IScheduler threads, Tim
             }
             finally
             {
-                _slot.Leave();
+                _oneAtATime.Leave();
             }
         }
     }

@@ -44,7 +44,7 @@ internal sealed class TransactionSearch(
     /// </summary>
     private const int MaxFences = 16;
 
-    private readonly AsyncSlots _fences = new(MaxFences, time);
+    private readonly FairSemaphore _fences = new(MaxFences, time);
 
     /// <summary>Whether a transaction of this id can have begun, not too long ago.</summary>
     public bool MayHaveBegun(TransactionId transaction)

@@ -20,7 +20,7 @@ internal sealed class FallbackScans(CatalogIndex index, IndexContext context)
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
-    private readonly AsyncSlots _firstInLine = new(1, context.Time);
+    private readonly FairSemaphore _firstInLine = new(1, context.Time);
     private readonly Signal _pageEnded = new();
     private int _runningPages;
 

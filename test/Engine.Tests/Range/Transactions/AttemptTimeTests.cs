@@ -109,10 +109,10 @@ public sealed class AttemptTimeTests : IDisposable
         Replace();
         var (view, guarantee) = (_node.Host.Catalog.Current!, IdempotencyBounds.Default.Guarantee);
 
-        Assert.NotNull(LostKeys.Find(view, Keyspace, since: Now.Add(-guarantee)));
-        Assert.Null(LostKeys.Find(view, Keyspace, since: Now));
-        Assert.Null(LostKeys.Find(view, "ordered", since: Now.Add(-guarantee)));
-        Assert.Null(LostKeys.Find(view, "never", since: Now.Add(-guarantee)));
+        Assert.NotNull(LostIdempotencyKeys.Find(view, Keyspace, since: Now.Add(-guarantee)));
+        Assert.Null(LostIdempotencyKeys.Find(view, Keyspace, since: Now));
+        Assert.Null(LostIdempotencyKeys.Find(view, "ordered", since: Now.Add(-guarantee)));
+        Assert.Null(LostIdempotencyKeys.Find(view, "never", since: Now.Add(-guarantee)));
     }
 
     [Fact]

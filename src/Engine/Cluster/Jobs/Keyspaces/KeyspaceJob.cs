@@ -147,7 +147,7 @@ internal sealed partial class KeyspaceJob(
     )
     {
         yield return MetaChange.Put(keyspace, KeyspaceState.Closed);
-        foreach (var row in LostKeys.RowsOfDeletion(snapshot, keyspace, clock.Now()))
+        foreach (var row in LostIdempotencyKeys.RowsOfDeletion(snapshot, keyspace, clock.Now()))
             yield return row;
         if (!lastCommit.IsZero)
             yield return MetaChange.Put(

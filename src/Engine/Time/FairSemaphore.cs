@@ -4,17 +4,17 @@ namespace GrainDb.Engine.Time;
 /// Lets some callers in at a time, in the order of their arrival. Unlike <see cref="SemaphoreSlim"/> it wakes no waiter
 /// through the thread pool, so the simulator can run it. Thread-safe.
 /// </summary>
-internal sealed class AsyncSlots(int count, TimeProvider time)
+internal sealed class FairSemaphore(int count, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly LinkedList<TaskCompletionSource> _waiters = [];
     private int _free = count;
 
-    /// <summary>Waits for a slot. After true the caller must <see cref="Leave"/>.</summary>
+    /// <summary>Waits for a permit. After true the caller must <see cref="Leave"/>.</summary>
     public Task<bool> TryEnterAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         timeout <= TimeSpan.Zero ? Task.FromResult(false) : WaitAsync(timeout, cancellationToken);
 
-    /// <summary>Waits for a slot without a time limit. The caller must then <see cref="Leave"/>.</summary>
+    /// <summary>Waits for a permit without a time limit. The caller must then <see cref="Leave"/>.</summary>
     public Task EnterAsync(CancellationToken cancellationToken) =>
         cancellationToken.IsCancellationRequested
             ? Task.FromCanceled(cancellationToken)

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Catalog;
 /// an unanswered attempt may have taken effect, although no range knows its key. It must then neither be carried out
 /// nor be called not applied.
 /// </summary>
-internal static class LostKeys
+internal static class LostIdempotencyKeys
 {
     /// <summary>Returns the row that notes a deletion; none if no client can have keys there.</summary>
     public static IEnumerable<MetaChange> RowsOfDeletion(

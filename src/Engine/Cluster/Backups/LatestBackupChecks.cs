@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Backups;
 /// or foreign data looks like any other, so nobody would notice. Each refusal names the backups, and a restore by name
 /// does not come here. Pure.
 /// </summary>
-internal static class LatestDoubts
+internal static class LatestBackupChecks
 {
     /// <summary>A file without a readable manifest tells its time only by its name.</summary>
     /// <param name="listing">The store.</param>
