@@ -1,5 +1,6 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Transactions;
 
 namespace GrainDb.Engine.Wiring;
 
@@ -33,7 +34,8 @@ internal sealed class BackupParts : IDisposable
             requests.Keys,
             databaseTime,
             host.AgreedNow,
-            requests.Context,
+            host.Clock,
+            token => PresentSnapshot.SettleAsync(requests.Context, token),
             nodes,
             host.BuiltInSagas
         );

@@ -12,11 +12,11 @@ internal sealed class GrainReceipts(IEnumerable<string[]> stored)
     private const int MaxSpans = 64;
 
     /// <summary>Runs of adjacent rows, by their last change. Those of an earlier holder have no positions.</summary>
-    private readonly List<(string First, string Last, long? Start, long? End)> _spans =
+    private readonly List<RowSpan> _spans =
     [
         .. stored
             .Where(span => span is [not null, not null])
-            .Select(span => (span[0], span[1], default(long?), default(long?))),
+            .Select(span => new RowSpan(span[0], span[1], Start: null, End: null)),
     ];
     private Task _listing = Task.CompletedTask;
 
@@ -32,13 +32,13 @@ internal sealed class GrainReceipts(IEnumerable<string[]> stored)
         if (Has(row))
             return;
         var name = row.Mark.Name!;
-        (string First, string Last, long? Start, long? End) joined = (name, name, row.Position, row.Position + 1);
+        var joined = new RowSpan(name, name, row.Position, row.Position + 1);
         foreach (var span in _spans.FindAll(span => span.End == row.Position || span.Start == row.Position + 1))
         {
             joined =
                 span.End == row.Position
-                    ? (span.First, joined.Last, span.Start, joined.End)
-                    : (joined.First, span.Last, joined.Start, span.End);
+                    ? new(span.First, joined.Last, span.Start, joined.End)
+                    : new(joined.First, span.Last, joined.Start, span.End);
             _spans.Remove(span);
         }
 
@@ -76,4 +76,6 @@ internal sealed class GrainReceipts(IEnumerable<string[]> stored)
             string.CompareOrdinal(span.First, name) <= 0 && string.CompareOrdinal(name, span.Last) <= 0
         );
     }
+
+    private readonly record struct RowSpan(string First, string Last, long? Start, long? End);
 }

@@ -23,7 +23,7 @@ public sealed class AdviceTests(Hosts hosts) : IDisposable
     public void Dispose() => _client.Dispose();
 
     [Fact]
-    public void A_condition_is_told_another_condition()
+    public void A_refused_condition_suggests_a_supported_one()
     {
         Refused(j => j.Took > TimeSpan.Zero, "j.Took", "such as its TotalSeconds, and compare that");
         Refused(j => j.Took.TotalHours > 1, "j.Took.TotalHours", "query that");

@@ -165,6 +165,6 @@ internal sealed class TransactionAttempts<TKey>(
     private bool IsUsed(TKey key) =>
         _read.Contains(key) || _written.Contains(key) || _scanned.Contains(keyspaceOf(key));
 
-    /// <summary>An attempt that was lost before its first write tells nothing new about that.</summary>
+    /// <summary>If the attempt failed before its first write, the key stays shared or exclusive as it was.</summary>
     private bool IsWritten(TKey key) => _written.Count > 0 ? _written.Contains(key) : Claimed.Contains((key, false));
 }

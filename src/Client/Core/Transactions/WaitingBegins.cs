@@ -3,7 +3,8 @@ namespace GrainDb.Client.Core.Transactions;
 /// <summary>
 /// Lets the begins that wait for a claim have at most a quarter of a program's connections. If they took all, the
 /// commit for which they wait would find none, and neither would other calls. Further begins for the same key wait
-/// here, behind those that were sent. One for another key would wait for nothing, so it makes no claim. Thread-safe.
+/// here, behind those that were sent. If no connection is free for another key, its transaction begins without a
+/// claim. Thread-safe.
 /// </summary>
 /// <param name="connections">How many the program may have to one node.</param>
 /// <param name="time">Source of durations.</param>
@@ -119,12 +120,15 @@ internal sealed class WaitingBegins<TKey>(int connections, TimeProvider time)
             var line = _lines[key];
             if (_isWanted && line.Sent > 1)
             {
-                (_isWanted, _free, line.Sent) = (false, _free + 1, line.Sent - 1);
+                _isWanted = false;
+                _free++;
+                line.Sent--;
                 return;
             }
 
             next = line is { HasCancelled: true, HasJumped: false } ? line.Waiters.Last : line.Waiters.First;
-            (line.HasJumped, line.HasCancelled) = (next != line.Waiters.First, false);
+            line.HasJumped = next != line.Waiters.First;
+            line.HasCancelled = false;
             if (next is not null)
             {
                 line.Waiters.Remove(next);

@@ -18,12 +18,7 @@ internal static class LatestBackupChecks
     /// <param name="goesBack">Whether the choice is that of <see cref="EventualMoment"/>.</param>
     public static void RefuseDamaged(BackupListing listing, BackupEntry chosen, RestoreRequest request, bool goesBack)
     {
-        // The bounds of the times that would have been chosen. A name has whole milliseconds.
-        var (own, at) = (chosen.Timestamp.Milliseconds, request.At.Milliseconds);
-        var (from, to) =
-            goesBack ? (own + 1, at)
-            : !request.At.IsZero && chosen.Timestamp >= request.At ? (at, own - 1)
-            : (own + 1, NextScheduled(listing, chosen).Milliseconds);
+        var (from, to) = BetterTimes(listing, chosen, request.At, goesBack);
         var damaged = listing
             .DamagedNames.Where(name =>
                 BackupSchedule.TimeIn(name)?.ToUnixTimeMilliseconds() is { } time && time >= from && time <= to
@@ -122,6 +117,22 @@ internal static class LatestBackupChecks
                 + "so one of them was started from a copy of the other's disks. Name the backup of the right one: "
                 + $"'{choose(fork.One).Name}' or '{choose(fork.Other).Name}'"
         );
+    }
+
+    /// <summary>The times at which a backup would have been chosen instead, in the milliseconds of a name.</summary>
+    private static (long From, long To) BetterTimes(
+        BackupListing listing,
+        BackupEntry chosen,
+        Timestamp at,
+        bool goesBack
+    )
+    {
+        var own = chosen.Timestamp.Milliseconds;
+        if (goesBack)
+            return (own + 1, at.Milliseconds); // the choice is the last backup before the moment
+        if (!at.IsZero && chosen.Timestamp >= at)
+            return (at.Milliseconds, own - 1); // the choice is the first backup that has the moment
+        return (own + 1, NextScheduled(listing, chosen).Milliseconds);
     }
 
     /// <summary>A later backup that was not chosen lacks the keyspace, and so do those after it.</summary>

@@ -149,16 +149,15 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
             Replica = replica,
             State = ReplicaState.Idle,
         };
-        return FindSlot(range) is not { } slot ? idle
-            : slot.Logged is null && Storage.IsRetired(range, replica)
-                ? idle with
-                {
-                    State = ReplicaState.Broken,
-                    Detail = "its files are being deleted",
-                }
-            : slot.Broken is { } broken ? idle with { State = ReplicaState.Broken, Detail = broken.Detail }
-            : slot.Life.UnmendedReason is { } reason ? idle with { State = ReplicaState.Broken, Detail = reason }
-            : slot.Report(idle, isDiskFull: Storage.Room.FullReason is not null);
+        if (FindSlot(range) is not { } slot)
+            return idle; // nobody has needed it since the node started
+        if (slot.Logged is null && Storage.IsRetired(range, replica))
+            return idle with { State = ReplicaState.Broken, Detail = "its files are being deleted" };
+        if (slot.Broken is { } broken)
+            return idle with { State = ReplicaState.Broken, Detail = broken.Detail };
+        if (slot.Life.UnmendedReason is { } reason)
+            return idle with { State = ReplicaState.Broken, Detail = reason };
+        return slot.Report(idle, isDiskFull: Storage.Room.FullReason is not null);
     }
 
     /// <summary>The slot where somebody has needed the replica; null where nobody has.</summary>

@@ -8,7 +8,6 @@ using GrainDb.Engine.Records;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
-using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -28,7 +27,8 @@ internal sealed class RestoreSteps(
     IKeyValueStore keys,
     TimeProvider time,
     Func<DateTimeOffset> agreedNow,
-    CoordinatorContext context,
+    HybridLogicalClock clock,
+    Func<CancellationToken, Task<Timestamp>> settlePresent,
     INodes nodes,
     IEnumerable<SagaDefinition> builtIn
 )
@@ -56,7 +56,7 @@ internal sealed class RestoreSteps(
                 throw RestorePlan.InTheWay(map, "has keys");
         }
 
-        if (context.Clock.TryReceive(plan.Manifest.Timestamp))
+        if (clock.TryReceive(plan.Manifest.Timestamp))
             return;
 
         // In a database that is in use, the leap would end keys, leases and history before their time.
@@ -157,10 +157,10 @@ internal sealed class RestoreSteps(
     /// </summary>
     private async Task TakeOverLeadAsync(BackupProgress progress, Timestamp saved)
     {
-        if (context.Clock.TryReceive(saved))
+        if (clock.TryReceive(saved))
             return;
         await progress.AmendAsync(row => row with { RenewedAt = saved.ToTime() }); // the leap is no silence of the job
-        context.Clock.Restore(saved);
+        clock.Restore(saved);
         foreach (var name in catalog.Current!.Members.Select(node => node.Name).Except(catalog.Current.Lost))
             await progress.RetryAsync(async () =>
             {
@@ -168,7 +168,7 @@ internal sealed class RestoreSteps(
                 var own = time.GetUtcNow();
                 var other = nodes.GetMetaKnowledgeAsync(name);
                 await OrThrowAsync(other, behind);
-                if (own - (await other).Clock?.Timestamps > context.Clock.MaxOffset)
+                if (own - (await other).Clock?.Timestamps > clock.MaxOffset)
                     throw new GrainDbException(behind);
             });
     }
@@ -177,7 +177,7 @@ internal sealed class RestoreSteps(
     {
         foreach (var map in replaced)
         {
-            var now = await PresentSnapshot.SettleAsync(context, progress.Stopping);
+            var now = await settlePresent(progress.Stopping);
             await foreach (var page in transfer.ReadEveryWriteAsync(progress, map, now))
             {
                 if (VersionBlock.Decode(page.Versions).Any(row => IsData(map.Keyspace, row)))
