@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using GrainDb.Support.Processes;
 
 namespace GrainDb.Faults.Clusters;
 

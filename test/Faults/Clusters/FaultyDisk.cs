@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using GrainDb.Support.Processes;
 
 namespace GrainDb.Faults.Clusters;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using GrainDb.Support.Processes;
 
 namespace GrainDb.Faults.Clusters;
 

@@ -1,3 +1,5 @@
+using GrainDb.Support.Processes;
+
 namespace GrainDb.Faults.Clusters;
 
 /// <summary>

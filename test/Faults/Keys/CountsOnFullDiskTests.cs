@@ -1,7 +1,7 @@
 using System.Net;
 using GrainDb.Client;
-using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
+using GrainDb.Support.Processes;
 using Xunit;
 
 namespace GrainDb.Faults.Keys;

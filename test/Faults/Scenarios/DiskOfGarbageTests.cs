@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
-using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
+using GrainDb.Support.Processes;
 using Xunit;
 
 namespace GrainDb.Faults.Scenarios;

@@ -4,6 +4,7 @@ using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
 using GrainDb.Faults.Transactions;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Support.Processes;
 using Xunit;
 
 namespace GrainDb.Faults.Scenarios;

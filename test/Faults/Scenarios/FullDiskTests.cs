@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.RegularExpressions;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
+using GrainDb.Support.Processes;
 using Xunit;
 
 namespace GrainDb.Faults.Scenarios;

@@ -4,6 +4,7 @@ using System.Text;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Eventual;
 using GrainDb.Faults.Recording;
+using GrainDb.Support.Processes;
 using Xunit;
 
 namespace GrainDb.Faults.Scenarios;

@@ -1,6 +1,7 @@
 using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Keys;
+using GrainDb.Support.Processes;
 using Xunit;
 
 namespace GrainDb.Faults.Scenarios;

@@ -2,7 +2,7 @@ using GrainDb.Client;
 using GrainDb.Providers.Tests.Events;
 using GrainDb.Providers.Tests.Streams;
 using GrainDb.Samples;
-using GrainDb.Silo.Tests.Servers;
+using GrainDb.Support.Processes;
 using Microsoft.Extensions.Hosting;
 using Npgsql;
 using Orleans.Serialization;

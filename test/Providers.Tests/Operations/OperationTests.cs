@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using GrainDb.Client;
-using GrainDb.Faults.Clusters;
 using GrainDb.Grains.Hosting;
 using GrainDb.Providers.Tests.Events;
 using GrainDb.Providers.Tests.Streams;
+using GrainDb.Support.Processes;
 using GrainDb.Testing;
 using Orleans.Storage;
 using Xunit;

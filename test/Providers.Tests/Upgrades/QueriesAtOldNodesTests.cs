@@ -2,7 +2,7 @@ using System.Linq.Expressions;
 using System.Text;
 using GrainDb.Client;
 using GrainDb.Providers.Tests.Queries;
-using GrainDb.Silo.Tests.Servers;
+using GrainDb.Support.Processes;
 using Xunit;
 
 namespace GrainDb.Providers.Tests.Upgrades;

@@ -1,6 +1,7 @@
 using System.Net;
 using GrainDb.Silo.Hosting;
 using GrainDb.Silo.Tests.Servers;
+using GrainDb.Support.Processes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;

@@ -1,7 +1,7 @@
 using System.Net;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering.Servers;
-using GrainDb.Silo.Tests.Servers;
+using GrainDb.Support.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Npgsql;

@@ -5,6 +5,7 @@ using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Tests.Servers;
+using GrainDb.Support.Processes;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;

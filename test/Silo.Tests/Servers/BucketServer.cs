@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Backups;
+using GrainDb.Support.Processes;
 
 namespace GrainDb.Silo.Tests.Servers;
 

@@ -1,3 +1,4 @@
+using GrainDb.Support.Processes;
 using StackExchange.Redis;
 using Xunit;
 

@@ -1,10 +1,10 @@
 using Npgsql;
 using Xunit;
 
-namespace GrainDb.Silo.Tests.Servers;
+namespace GrainDb.Support.Processes;
 
 /// <summary>PostgreSQL with one user, who has a password, and an empty database.</summary>
-internal sealed class PostgresServer : ServerProcess
+public sealed class PostgresServer : ServerProcess
 {
     /// <summary>Debian's user for it, which the package makes. The server refuses to run as root.</summary>
     private const string User = "postgres";

@@ -1,10 +1,10 @@
 using System.ComponentModel;
 using System.Diagnostics;
 
-namespace GrainDb.Faults.Clusters;
+namespace GrainDb.Support.Processes;
 
 /// <summary>Runs a tool of the system to its end.</summary>
-internal static class Command
+public static class Command
 {
     /// <exception cref="InvalidOperationException">It is not there, did not end in time, or failed.</exception>
     public static void Run(string tool, params string[] arguments)

@@ -1,12 +1,12 @@
 using System.Diagnostics;
 
-namespace GrainDb.Silo.Tests.Servers;
+namespace GrainDb.Support.Processes;
 
 /// <summary>
 /// A server from a package of the system, on a free port of loopback, with its data in a directory of its own. Ends
 /// with the test.
 /// </summary>
-internal abstract class ServerProcess : IAsyncDisposable
+public abstract class ServerProcess : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();
     private Process? _process;
@@ -84,5 +84,6 @@ internal abstract class ServerProcess : IAsyncDisposable
         }
 
         _directory.Dispose();
+        GC.SuppressFinalize(this);
     }
 }

@@ -1,12 +1,12 @@
 using System.Globalization;
 
-namespace GrainDb.Faults.Clusters;
+namespace GrainDb.Support.Processes;
 
 /// <summary>
 /// A file system in memory of a fixed size for one node's data. Needs Linux and root. It is taken away with the last
 /// process that has a file open in it, so it can be unmounted whatever still runs.
 /// </summary>
-internal sealed class SmallDisk : IDisposable
+public sealed class SmallDisk : IDisposable
 {
     private const int Megabyte = 1024 * 1024;
 
