@@ -60,6 +60,7 @@ public sealed class Hosts : IAsyncLifetime
         );
         builder.Services.AddSingleton<Heard>().AddSingleton<Handlers>().AddSingleton<Logged>();
         builder.Services.AddSingleton<ILoggerProvider>(host => host.GetRequiredService<Logged>());
+        builder.Logging.AddFilter<Logged>(null, LogLevel.Warning);
         return builder
             .UseOrleans(silo =>
                 configure(

@@ -29,7 +29,7 @@ public sealed class ReadBackCheckTests(Hosts hosts)
     {
         var format = ((GrainDbGrainStorage)hosts[Way.OwnNode].GetRequiredService<IGrainStorage>()).Format;
         using var logged = new Logged();
-        var check = new ReadBackCheck(format, logged);
+        var check = new ReadBackCheck(format, logged.CreateLogger("check"));
 
         Write(ReadBackCheck.FirstWrites, page: 5);
         Write(ReadBackCheck.LaterOneIn - ReadBackCheck.FirstWrites - 1, page: 0);

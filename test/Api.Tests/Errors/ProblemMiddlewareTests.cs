@@ -1,7 +1,7 @@
 using System.Text.Json;
 using GrainDb.Api.Errors;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace GrainDb.Api.Tests.Errors;
 
@@ -11,7 +11,7 @@ public sealed class ProblemMiddlewareTests
     public async Task The_log_has_the_trace_id_of_an_unexpected_error()
     {
         using var body = new MemoryStream();
-        var log = new LastEntry();
+        var log = new FakeLogger<ProblemMiddleware>();
 
         await new ProblemMiddleware(_ => throw new InvalidOperationException(), log).InvokeAsync(
             new DefaultHttpContext { Response = { Body = body } }
@@ -19,24 +19,6 @@ public sealed class ProblemMiddlewareTests
 
         var id = JsonElement.Parse(body.ToArray()).GetProperty("traceId").GetString()!;
         Assert.Matches("^[0-9a-f]{32}$", id);
-        Assert.Contains(id, log.Text, StringComparison.Ordinal);
-    }
-
-    private sealed class LastEntry : ILogger<ProblemMiddleware>
-    {
-        public string? Text { get; private set; }
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter
-        ) => Text = formatter(state, exception);
+        Assert.Contains(id, log.LatestRecord.Message, StringComparison.Ordinal);
     }
 }

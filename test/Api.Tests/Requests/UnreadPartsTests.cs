@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using GrainDb.Api.Tests.Serving;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Api.Tests.Requests;
@@ -52,7 +52,7 @@ public sealed class UnreadPartsTests
     [Fact]
     public async Task A_mistyped_header_is_logged_at_a_bounded_rate_and_its_request_goes_on()
     {
-        var (time, log, served) = (new FakeTimeProvider(), new Lines(), 0);
+        var (time, log, served) = (new FakeTimeProvider(), new FakeLogger<UnknownHeaders>(), 0);
         var middleware = new UnknownHeaders(
             _ =>
             {
@@ -70,8 +70,8 @@ public sealed class UnreadPartsTests
         time.Advance(UnknownHeaders.Pause);
         await middleware.InvokeAsync(context);
 
-        Assert.Equal((3, 2), (served, log.Count));
-        Assert.Contains("GrainDb-Consistancy", log[0], StringComparison.Ordinal);
+        Assert.Equal((3, 2), (served, log.Collector.Count));
+        Assert.Contains("GrainDb-Consistancy", log.Collector.GetSnapshot()[0].Message, StringComparison.Ordinal);
     }
 
     [Fact, OnlyInCi]
@@ -90,21 +90,5 @@ public sealed class UnreadPartsTests
 
         Assert.Contains("GrainDb-Consistency", names);
         Assert.DoesNotContain(names, UnknownHeaders.IsUnknown);
-    }
-
-    private sealed class Lines : List<string>, ILogger<UnknownHeaders>
-    {
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter
-        ) => Add(formatter(state, exception));
     }
 }

@@ -2,12 +2,13 @@ using System.Diagnostics.Metrics;
 using GrainDb.Engine.Jobs;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace GrainDb.Cluster.Tests.Hosting;
 
 public sealed class BackgroundLoopTests
 {
-    private readonly Listener _listener = new();
+    private readonly FakeLogger _log = new();
 
     [Theory]
     [InlineData(typeof(InvalidOperationException))]
@@ -33,9 +34,9 @@ public sealed class BackgroundLoopTests
 
         await RunAsync(error, error);
 
-        var (id, text, exception) = Assert.Single(_listener.Heard);
-        Assert.Equal((1090, error, 2), (id, exception, counted));
-        Assert.Contains(nameof(Loop), text, StringComparison.Ordinal);
+        var entry = Assert.Single(_log.Collector.GetSnapshot());
+        Assert.Equal((1090, error, 2), (entry.Id.Id, entry.Exception, counted));
+        Assert.Contains(nameof(Loop), entry.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -43,7 +44,7 @@ public sealed class BackgroundLoopTests
     {
         await RunAsync(new InvalidOperationException(), new InsufficientMemoryException());
 
-        Assert.Equal([1090, 1091], _listener.Heard.Select(entry => entry.Id));
+        Assert.Equal([1090, 1091], _log.Collector.GetSnapshot().Select(entry => entry.Id.Id));
     }
 
     [Fact]
@@ -51,13 +52,13 @@ public sealed class BackgroundLoopTests
     {
         await RunAsync();
 
-        Assert.Empty(_listener.Heard);
+        Assert.Empty(_log.Collector.GetSnapshot());
     }
 
     /// <summary>Runs a loop whose first rounds fail, and stops it in the round after them.</summary>
     private async Task RunAsync(params Exception[] failures)
     {
-        using var loop = new Loop(_listener, new Queue<Exception>(failures));
+        using var loop = new Loop(_log, new Queue<Exception>(failures));
         var lifecycle = new Lifecycle(loop);
         await lifecycle.StartAsync();
         await loop.Running.Task.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
@@ -77,24 +78,6 @@ public sealed class BackgroundLoopTests
             Running.SetResult();
             return Task.Delay(Timeout.Infinite, stopping);
         }
-    }
-
-    private sealed class Listener : ILogger
-    {
-        public List<(int Id, string Text, Exception? Exception)> Heard { get; } = [];
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter
-        ) => Heard.Add((eventId.Id, formatter(state, exception), exception));
     }
 
     /// <summary>Of one participant.</summary>

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Access;
+using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -11,9 +12,11 @@ public sealed class HttpsCertificateTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
     private readonly FakeTimeProvider _time = new(TimeProvider.System.GetUtcNow());
-    private readonly LoggedEvents _log = new();
+    private readonly FakeLogger _log = new();
 
     public void Dispose() => _directory.Dispose();
+
+    private IEnumerable<int> LoggedIds => _log.Collector.GetSnapshot().Select(entry => entry.Id.Id);
 
     [Fact]
     public void The_old_certificate_serves_until_both_files_are_renewed()
@@ -40,7 +43,7 @@ public sealed class HttpsCertificateTests : IDisposable
         Write(TestCertificate.Create(inDays));
 
         Assert.Equal([valid.Thumbprint, valid.Thumbprint], [Served(certificate), Served(certificate)]);
-        Assert.Equal([2153], _log.Ids);
+        Assert.Equal([2153], LoggedIds);
     }
 
     [Fact]
@@ -61,13 +64,13 @@ public sealed class HttpsCertificateTests : IDisposable
     {
         var certificate = new HttpsCertificate(Write(TestCertificate.Create()), keyPath: null, _time);
         Served(certificate);
-        Assert.Empty(_log.Ids);
+        Assert.Empty(LoggedIds);
 
         _time.Advance(TimeSpan.FromDays(2));
         Served(certificate);
         Served(certificate);
 
-        Assert.Equal([2154], _log.Ids);
+        Assert.Equal([2154], LoggedIds);
     }
 
     [Fact]
@@ -84,7 +87,7 @@ public sealed class HttpsCertificateTests : IDisposable
         Served(certificate);
         Served(certificate);
 
-        Assert.Equal([2155], _log.Ids);
+        Assert.Equal([2155], LoggedIds);
 
         string Issue(string name, string by, int endsInDays)
         {

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Options;
 
 namespace GrainDb.Server.Tests;
@@ -42,7 +43,7 @@ public sealed class StopTests
         await silo.StopAsync();
 
         Assert.True(call.Drained.Task.IsCompleted);
-        var warning = Assert.Single(silo.Get<WrittenLog>().Entries, entry => entry.Id == 9130).Message;
+        var warning = Assert.Single(silo.Get<FakeLogCollector>().GetSnapshot(), entry => entry.Id == 9130).Message;
         Assert.Contains("busy/busy", warning, StringComparison.Ordinal);
     }
 }

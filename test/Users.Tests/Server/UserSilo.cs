@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 using Orleans.Configuration;
 
 namespace GrainDb.Server.Tests;
@@ -50,8 +51,7 @@ public sealed class UserSilo : ICollectionFixture<UserSilo>, IAsyncLifetime
                 .ConfigureServices(services =>
                     services
                         .AddSingleton<IFatalErrorHandler>(FatalErrors)
-                        .AddSingleton<WrittenLog>()
-                        .AddSingleton<ILoggerProvider>(provider => provider.GetRequiredService<WrittenLog>())
+                        .AddLogging(log => log.AddFakeLogging().AddFilter<FakeLoggerProvider>(null, LogLevel.Warning))
                         .AddSingleton<SavedGrains>()
                         .AddSingleton<LongCall>()
                         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>

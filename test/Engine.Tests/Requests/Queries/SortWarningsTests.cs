@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Queries;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -9,10 +9,12 @@ namespace GrainDb.Engine.Tests.Queries;
 public sealed class SortWarningsTests
 {
     private readonly FakeTimeProvider _time = new();
-    private readonly Lines _log = new();
+    private readonly FakeLogger _log = new();
     private readonly SortWarnings _warnings;
 
     public SortWarningsTests() => _warnings = new(_time, _log);
+
+    private List<string> Lines => [.. _log.Collector.GetSnapshot().Select(entry => entry.Message)];
 
     [Fact]
     public void An_order_near_a_limit_is_logged_once_an_hour_with_the_index_that_it_needs()
@@ -24,11 +26,11 @@ public sealed class SortWarningsTests
         Note("issues/", SortLoad.ManyMatches);
 
         Assert.Collection(
-            _log.All,
+            Lines,
             line => Assert.Contains("half of its limit of time", line, StringComparison.Ordinal),
             line => Assert.Contains("half of its limit of 10 matches", line, StringComparison.Ordinal)
         );
-        Assert.EndsWith("""{"prefix":"issues/","fields":[{"path":"$.a"}]}""", _log.All[0], StringComparison.Ordinal);
+        Assert.EndsWith("""{"prefix":"issues/","fields":[{"path":"$.a"}]}""", Lines[0], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -37,8 +39,8 @@ public sealed class SortWarningsTests
         for (var user = 0; user < 150; user++)
             Note($"users/{user}\n", SortLoad.ManyMatches);
 
-        Assert.Equal(100, _log.All.Count);
-        Assert.DoesNotContain('\n', _log.All[0]);
+        Assert.Equal(100, Lines.Count);
+        Assert.DoesNotContain('\n', Lines[0]);
     }
 
     private void Note(string prefix, SortLoad load) =>
@@ -50,22 +52,4 @@ public sealed class SortWarningsTests
             load,
             maxMatches: 10
         );
-
-    private sealed class Lines : ILogger
-    {
-        public List<string> All { get; } = [];
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter
-        ) => All.Add(formatter(state, exception));
-    }
 }
