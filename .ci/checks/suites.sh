@@ -14,6 +14,7 @@ for file in $(long_files test); do
     ! grep -qE '\bExplicit *= *true' "$file" || refuse "$file has an explicit test, which no suite runs; use LongFact"
 done
 for suite in $(suite_names); do
+    [ -n "$(lines_of "$suite" about)" ] || refuse "suite $suite has no line about, which says what it tests"
     while read -r path; do
         [ -n "$(git ls-files --cached --others --exclude-standard -- "$path")" ] ||
             refuse "suite $suite names $path, which matches no file"
