@@ -72,7 +72,7 @@ internal static class Founding
         var directory = Path.Combine(data, node);
         if (!HasData(directory))
             throw new StartRefusedException($"migrate-membership: {directory} is not the directory of a node");
-        using var stopped = DirectoryOwnership.ClaimOnce(new NativeFileSystem(), directory);
+        using var stopped = DirectoryOwnership.AcquireOnce(new NativeFileSystem(), directory);
         var cluster = ClusterOf(directory);
         if (cluster.HasJoined)
             throw new StartRefusedException(
@@ -99,7 +99,7 @@ internal static class Founding
     {
         var cluster = ClusterOf(Path.Combine(data, node));
         var former = cluster.Path + ".former";
-        using (DirectoryOwnership.ClaimOnce(cluster.Files, Path.Combine(data, node)))
+        using (DirectoryOwnership.AcquireOnce(cluster.Files, Path.Combine(data, node)))
         {
             if (!cluster.HasJoined && !PathStatus.IsDirectory(former))
                 return false;

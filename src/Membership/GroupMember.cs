@@ -154,7 +154,7 @@ internal sealed class GroupMember : IAsyncDisposable
         )
             throw new StartRefusedException(Enrolment.RefusalReason(options, null));
         SecretFile.CreateDirectory(options.DataDirectory);
-        List<IDisposable> locks = [ownership.Claim()];
+        List<IDisposable> locks = [ownership.Acquire()];
         GroupMember? member = null;
         try
         {

@@ -91,7 +91,7 @@ public static class DataDirectories
         RequirePermissions(Path.GetFileName(node), node);
         try
         {
-            DirectoryOwnership.ClaimOnce(new NativeFileSystem(), node).Dispose();
+            DirectoryOwnership.AcquireOnce(new NativeFileSystem(), node).Dispose();
         }
         catch (IOException exception)
         {

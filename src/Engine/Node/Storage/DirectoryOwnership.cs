@@ -30,7 +30,7 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
     private readonly string _mark = Path.Combine(directory, $"{MarkPrefix}{id:N}");
     private readonly Lock _gate = new();
     private IDisposable? _lock;
-    private int _claims;
+    private int _holders;
     private volatile bool _hasMarked;
 
     /// <summary>Whether the directory belongs to no database yet, and so has no acknowledged write.</summary>
@@ -42,34 +42,34 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
     public string Directory => directory;
 
     /// <summary>For a command that changes the files of a stopped node.</summary>
-    /// <inheritdoc cref="Claim" path="/exception"/>
-    public static IDisposable ClaimOnce(IWalFileSystem files, string directory) =>
-        new DirectoryOwnership(files, directory, Guid.NewGuid()).Claim();
+    /// <inheritdoc cref="Acquire" path="/exception"/>
+    public static IDisposable AcquireOnce(IWalFileSystem files, string directory) =>
+        new DirectoryOwnership(files, directory, Guid.NewGuid()).Acquire();
 
     /// <summary>
-    /// Locks the directory until all claims are disposed. The first claim creates the directory if it is missing, and
+    /// Locks the directory until all holders are disposed. The first call creates the directory if it is missing, and
     /// writes the mark. Later ones need that mark.
     /// </summary>
     /// <exception cref="IOException">Another process has the lock, the mark is gone, or a file fails.</exception>
     /// <exception cref="Grains.Hosting.NodeStartException">A later release has used the directory.</exception>
-    public IDisposable Claim()
+    public IDisposable Acquire()
     {
         lock (_gate)
         {
             Require();
             _lock ??= DirectoryLock.Acquire(files, directory);
-            _claims++;
-            var claim = new HeldClaim(this);
+            _holders++;
+            var holder = new Holder(this);
             try
             {
                 if (!_hasMarked)
                     WriteMark();
                 Require();
-                return claim;
+                return holder;
             }
             catch
             {
-                claim.Dispose();
+                holder.Dispose();
                 throw;
             }
         }
@@ -181,7 +181,7 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
         IDisposable? other = null;
         try
         {
-            if (Volatile.Read(ref _claims) == 0 || (other = files.TryLockDirectory(directory)) is null)
+            if (Volatile.Read(ref _holders) == 0 || (other = files.TryLockDirectory(directory)) is null)
                 return;
             Require(); // the new lock may be that of another volume
             lock (_gate)
@@ -221,14 +221,14 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
     {
         lock (_gate)
         {
-            if (--_claims > 0)
+            if (--_holders > 0)
                 return;
             _lock!.Dispose();
             _lock = null;
         }
     }
 
-    private sealed class HeldClaim(DirectoryOwnership ownership) : IDisposable
+    private sealed class Holder(DirectoryOwnership ownership) : IDisposable
     {
         private DirectoryOwnership? _ownership = ownership;
 

@@ -32,7 +32,7 @@ internal sealed class NodeStorage
     private readonly string _rangesDirectory;
     private readonly IStorageSettings _options;
     private readonly TaskCompletionSource<bool> _admission = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private IDisposable? _claim;
+    private IDisposable? _directoryLock;
     private NodeIdentity? _identity;
     private ReplicaManifest? _manifest;
     private Tails? _tails;
@@ -357,7 +357,7 @@ internal sealed class NodeStorage
             );
         try
         {
-            _claim = Ownership.Claim();
+            _directoryLock = Ownership.Acquire();
             _identity = NodeIdentity.LoadOrCreate(Files, _node.DataDirectory, _node.Name, _newId);
             Files.SyncDirectory(_node.DataDirectory); // a killed process may have left its manifest only in the cache
             _manifest = ReplicaManifest.Load(Files, _node.DataDirectory);
@@ -388,7 +388,7 @@ internal sealed class NodeStorage
         }
         catch (Exception exception)
         {
-            _claim?.Dispose();
+            _directoryLock?.Dispose();
             if (exception is IOException or UnauthorizedAccessException or WalCorruptionException)
                 throw new NodeStartException($"node {_node.Name}: {exception.Message}");
             throw;
@@ -411,7 +411,7 @@ internal sealed class NodeStorage
         finally
         {
             Journal.Dispose();
-            _claim?.Dispose();
+            _directoryLock?.Dispose();
         }
     }
 

@@ -33,7 +33,7 @@ internal static class StoppedJournal
     /// <exception cref="IOException">The node runs, or its files cannot be written. Nothing is lost.</exception>
     public static List<string> Replay(IWalFileSystem files, string node)
     {
-        using var stopped = DirectoryOwnership.ClaimOnce(files, node);
+        using var stopped = DirectoryOwnership.AcquireOnce(files, node);
         var manifest = ReplicaManifest.Load(files, node);
         var tails = new Tails(files, node, manifest, new(), NullLogger.Instance);
         new JournalReplay(files, node, manifest, tails, NullLogger.Instance).Run();

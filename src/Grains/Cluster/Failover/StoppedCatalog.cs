@@ -30,7 +30,7 @@ internal sealed class StoppedCatalog(
     /// <exception cref="NodeStartException">The catalog cannot be recovered on this node.</exception>
     public (string Plan, IReadOnlyList<string> Lines) Preview()
     {
-        using var stopped = DirectoryOwnership.ClaimOnce(files, directory);
+        using var stopped = DirectoryOwnership.AcquireOnce(files, directory);
         var manifest = ReplicaManifest.Load(files, directory);
         using var old = OpenOld(manifest);
         var recovery = Read(old);
@@ -47,7 +47,7 @@ internal sealed class StoppedCatalog(
     /// <inheritdoc cref="Preview"/>
     public void Recover(string plan)
     {
-        using var stopped = DirectoryOwnership.ClaimOnce(files, directory);
+        using var stopped = DirectoryOwnership.AcquireOnce(files, directory);
         var manifest = ReplicaManifest.Load(files, directory);
         using (var current = OpenOld(manifest))
         {

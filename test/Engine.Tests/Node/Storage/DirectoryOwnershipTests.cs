@@ -25,7 +25,7 @@ public sealed class DirectoryOwnershipTests
         _absence = new(Node, AbsenceKind.OldCopy) { Below = copy };
 
         Assert.All(CallsByPath(files), call => Assert.Throws<WalIOException>(call));
-        Assert.Throws<WalIOException>(ownership.Claim);
+        Assert.Throws<WalIOException>(ownership.Acquire);
         Assert.Equal(
             new($"{Node} has other files than those with which this process started", false),
             ownership.Check()
@@ -56,7 +56,7 @@ public sealed class DirectoryOwnershipTests
     public void A_process_that_has_started_on_an_old_copy_leaves_the_real_volume_alone()
     {
         var copy = StoppedNode().AfterPowerLoss(CrashOutcome.KeepUnsynced);
-        DirectoryOwnership.ClaimOnce(_disk, Node).Dispose();
+        DirectoryOwnership.AcquireOnce(_disk, Node).Dispose();
         _absence = new(Node, AbsenceKind.OldCopy) { Below = copy };
         var (ownership, files) = Start(_volume);
         using var open = files.Open(Log);
@@ -102,7 +102,7 @@ public sealed class DirectoryOwnershipTests
         using var open = files.Open(Log);
 
         for (var i = 0; i < laterProcesses; i++)
-            DirectoryOwnership.ClaimOnce(_disk.AfterProcessKill(), Node).Dispose(); // the same files without the lock
+            DirectoryOwnership.AcquireOnce(_disk.AfterProcessKill(), Node).Dispose(); // the same files without the lock
 
         Action[] changes = [() => open.Write(0, [2]), () => open.SetLength(0), () => open.Preallocate(9)];
         Assert.All([.. changes, open.Sync, open.SyncData, .. CallsByPath(files)], call =>
@@ -121,7 +121,7 @@ public sealed class DirectoryOwnershipTests
         open.Write(0, [2]);
         _disk.Faults = _ =>
         {
-            DirectoryOwnership.ClaimOnce(_disk.AfterProcessKill(), Node).Dispose();
+            DirectoryOwnership.AcquireOnce(_disk.AfterProcessKill(), Node).Dispose();
             return DiskFault.None;
         };
 
@@ -148,14 +148,14 @@ public sealed class DirectoryOwnershipTests
         _absence = new(Node, AbsenceKind.MountPoint) { Below = remounted };
         Assert.Null(ownership.Check());
 
-        Assert.Throws<DirectoryLockedException>(() => DirectoryOwnership.ClaimOnce(remounted, Node));
+        Assert.Throws<DirectoryLockedException>(() => DirectoryOwnership.AcquireOnce(remounted, Node));
     }
 
     [Fact]
-    public void The_lock_ends_with_the_last_claim_and_the_mark_stays_for_the_next_host()
+    public void The_lock_ends_with_the_last_holder_and_the_mark_stays_for_the_next_host()
     {
         var ownership = new DirectoryOwnership(_disk, Node, Guid.NewGuid());
-        var (member, host) = (ownership.Claim(), ownership.Claim());
+        var (member, host) = (ownership.Acquire(), ownership.Acquire());
 
         host.Dispose();
         host.Dispose();
@@ -164,9 +164,9 @@ public sealed class DirectoryOwnershipTests
         Assert.Null(ownership.Check());
         DirectoryLock.Acquire(_disk, Node).Dispose();
 
-        ownership.Claim().Dispose();
-        DirectoryOwnership.ClaimOnce(_disk, Node).Dispose();
-        Assert.Throws<WalIOException>(ownership.Claim);
+        ownership.Acquire().Dispose();
+        DirectoryOwnership.AcquireOnce(_disk, Node).Dispose();
+        Assert.Throws<WalIOException>(ownership.Acquire);
     }
 
     /// <summary>Once it has joined, the files that appear may also be an earlier directory below its volume.</summary>
@@ -184,7 +184,7 @@ public sealed class DirectoryOwnershipTests
         _absence = new(Node, AbsenceKind.MountPoint);
         if (hasStartedThereBefore)
         {
-            using var earlier = DirectoryOwnership.ClaimOnce(_volume, Node);
+            using var earlier = DirectoryOwnership.AcquireOnce(_volume, Node);
             NodeIdentity.LoadOrCreate(_volume, Node, "node1", Guid.NewGuid);
         }
 
@@ -221,7 +221,7 @@ public sealed class DirectoryOwnershipTests
     private static (DirectoryOwnership Ownership, IWalFileSystem Files) Start(IWalFileSystem disk)
     {
         var ownership = new DirectoryOwnership(disk, Node, Guid.NewGuid());
-        _ = ownership.Claim();
+        _ = ownership.Acquire();
         return (ownership, new AnchoredFileSystem(disk, ownership));
     }
 
@@ -245,7 +245,7 @@ public sealed class DirectoryOwnershipTests
 
     private FaultyFileSystem StoppedNode()
     {
-        using var claim = DirectoryOwnership.ClaimOnce(_disk, Node);
+        using var holder = DirectoryOwnership.AcquireOnce(_disk, Node);
         NodeIdentity.LoadOrCreate(_disk, Node, "node1", Guid.NewGuid);
         DurableFile.Replace(_disk, Log, [1]);
         return _disk;
