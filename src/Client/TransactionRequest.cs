@@ -231,9 +231,11 @@ public sealed class TransactionRequest : IJsonOnDeserializing
                 return result.IsCommitted || result.FailedChecks.Count > 0;
             });
         }
-        catch (DuplicateValueException) when (_checks.Count > 0)
+        catch (Exception refusal)
+            when (_checks.Count > 0 && refusal is DuplicateValueException or GrainDbException { Code: "txn_too_large" })
         {
-            // The caller's checks come first. A repetition that they guard would else be a duplicate of itself.
+            // The caller's checks come first. A repetition that they guard would else be a duplicate of itself. And a
+            // request that fits would be too large whenever a key has changed, because the rules then add their checks.
             result = await WithoutWrites().SendOnceAsync(transport, added: null, cancellationToken);
             if (result.IsCommitted)
                 throw;

@@ -198,13 +198,27 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
     public async Task A_request_that_checks_the_versions_of_its_puts_can_have_a_thousand()
     {
         await _users.PutManyAsync([.. Enumerable.Range(0, 1000).Select(each => ($"{each}", new User($"{each}@")))]);
-        var request = new TransactionRequest();
-        await foreach (var found in _users.Own.ScanAsync(KeyRange.Prefix(_users.Prefix)).WithCancellation(Ending))
-            request
-                .CheckVersion(_users.Own, found.Key, found.Version)
-                .Put(_users.Own, found.Key, found.Value with { Visits = 1 });
+        var outdated = await CheckedPutsAsync(user => user with { Visits = 1 });
+        await _users.PutAsync("0", new("other@"));
 
-        Assert.True((await _db.TransactAsync(request, Ending)).IsCommitted);
+        Assert.Equal([0], (await _db.TransactAsync(outdated, Ending)).FailedChecks);
+
+        var renaming = await CheckedPutsAsync(user => user with { Email = $"new{user.Email}" });
+        var refusal = await Assert.ThrowsAsync<GrainDbException>(() => _db.TransactAsync(renaming, Ending));
+        Assert.Equal("txn_too_large", refusal.Code);
+
+        var keeping = await CheckedPutsAsync(user => user with { Visits = 1 });
+        Assert.True((await _db.TransactAsync(keeping, Ending)).IsCommitted);
+
+        async Task<TransactionRequest> CheckedPutsAsync(Func<User, User> change)
+        {
+            var request = new TransactionRequest();
+            await foreach (var found in _users.Own.ScanAsync(KeyRange.Prefix(_users.Prefix)).WithCancellation(Ending))
+                request
+                    .CheckVersion(_users.Own, found.Key, found.Version)
+                    .Put(_users.Own, found.Key, change(found.Value));
+            return request;
+        }
     }
 
     [Fact]
