@@ -61,6 +61,16 @@ public sealed class ChangedClassTests(ClusterFixture fixture)
     }
 
     [Fact]
+    public async Task Extension_data_does_not_keep_a_subclass_that_is_listed_by_an_attribute()
+    {
+        await Open<Listed>().PutAsync(Key, new ListedPoll(["a"]), null, Ending);
+
+        await Open<OldPost>().UpdateAsync(Key, found => found!.Value, null, Ending);
+
+        await Assert.ThrowsAsync<JsonException>(() => Open<Listed>().GetAsync(Key, Ending));
+    }
+
+    [Fact]
     public async Task A_rule_holds_across_a_renamed_member_and_an_enum_with_other_numbers()
     {
         var old = Open<OldLogin>().WithUnique(_name, Prefix, [l => l.Provider.ToString(), l => l.Subject]);
@@ -98,6 +108,11 @@ public sealed class ChangedClassTests(ClusterFixture fixture)
 
     /// <summary>A name does not tell a reader which type arguments to give it.</summary>
     public sealed record Quote<T>(T Source) : Post([]);
+
+    [JsonDerivedType(typeof(ListedPoll), "poll")]
+    public record Listed(string[] Tags) : Anything;
+
+    public sealed record ListedPoll(string[] Tags) : Listed(Tags);
 
     public sealed record OldLogin(OldProvider Provider, string Subject);
 
