@@ -15,7 +15,6 @@ app.UseExceptionHandler();
 app.MapHealthChecks("/health");
 app.MapPut("/users/{name}", Users.SignUpAsync);
 app.MapPost("/login", Users.LogInAsync);
-app.MapDelete("/users/{name}", Users.DeleteAsync);
 app.MapPost("/issues", Issues.CreateAsync);
 app.MapGet("/issues", Issues.ListAsync);
 app.MapGet("/issues/pages/{number}", Issues.PageAsync);

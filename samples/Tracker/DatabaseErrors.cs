@@ -17,7 +17,6 @@ internal sealed class DatabaseErrors : IExceptionHandler
             DuplicateValueException duplicate => (409, $"Another user has this {duplicate.Name}."),
             GrainDbException { Code: "invalid_request" or "snapshot_too_old" } => (400, "The cursor is wrong."),
             GrainDbException { Code: "cursor_compacted" } => (410, "The feed has moved on. Load the list again."),
-            GrainDbException { Code: "key_too_large" } => (400, "The name is too long."),
             GrainDbException { Outcome: Outcome.Unknown } => (504, "Your change may have been saved. Please look."),
             GrainDbException { Code: "no_answer" or "unavailable" or "overloaded" or "index_not_ready" } => (
                 503,

@@ -4,7 +4,8 @@ using GrainDb.Client;
 
 namespace GrainDb.Tracker;
 
-public sealed record User(string Name, string Email, string PasswordHash)
+/// <summary>A user who was stored before the tracker had passwords has no hash.</summary>
+public sealed record User(string Name, string Email, string? PasswordHash)
 {
     [JsonExtensionData]
     public Dictionary<string, JsonElement>? Rest { get; init; }
