@@ -19,4 +19,3 @@ check() {
 
 check Engine "$1"/graindb.[0-9]*.nupkg "$1"/GrainDb.Engine.*.nupkg
 check Client "$1"/graindb.[0-9]*.nupkg "$1"/GrainDb.Client.*.nupkg
-check Server "$1"/GrainDb.Server.*.nupkg
