@@ -99,7 +99,7 @@ internal sealed class AdmissionQueue(
             if (_waiters.Count > 0 || _detector.IsOverloaded || connections is { Count: > 0 })
             {
                 if (_waiters.Count > 0 || _detector.IsOverloaded)
-                    connections?.HoldBack(_detector.IsOverloaded);
+                    connections?.HoldBack(_detector.IsOverloaded || _detector.IsRising);
                 _timer!.Change(TickPeriod, Timeout.InfiniteTimeSpan);
                 return;
             }

@@ -25,6 +25,8 @@ internal sealed class OverloadDetector
     /// <summary>The number of calls varies by so many without a trend.</summary>
     private const int Noise = 32;
 
+    private const int Rises = 3;
+    private const int ChecksOfRecentRise = 5;
     private const int TicksPerCheck = 2;
     private const int TicksPerCheckOfEnd = 10;
 
@@ -32,11 +34,15 @@ internal sealed class OverloadDetector
     private int _calls;
     private int _rises;
     private int _checksOfRise;
+    private int _checksSinceRise;
     private bool _hasRisenLong;
     private bool _hasStalled;
     private bool _hasRefused;
 
     public bool IsOverloaded { get; private set; }
+
+    /// <summary>Whether the number of calls has risen again and again, and lately. An overload begins so.</summary>
+    public bool IsRising => _rises >= Rises && _checksSinceRise < ChecksOfRecentRise;
 
     public void NoteRefusal() => _hasRefused = true;
 
@@ -63,6 +69,7 @@ internal sealed class OverloadDetector
     {
         var step = Math.Max(Noise, _calls / 8);
         _checksOfRise = _rises == 0 ? 0 : _checksOfRise + 1;
+        _checksSinceRise++;
         if (_hasStalled || calls <= _calls - step)
         {
             _rises = 0;
@@ -71,11 +78,12 @@ internal sealed class OverloadDetector
         else if (calls >= _calls + step)
         {
             _rises++;
+            _checksSinceRise = 0;
             _hasRisenLong = _checksOfRise >= ChecksOfLongRise;
             _calls = calls;
         }
 
-        return _rises >= 3;
+        return _rises >= Rises;
     }
 
     /// <summary>

@@ -197,4 +197,19 @@ public sealed class OverloadRulesTests
 
         Assert.Equal(isOverloaded, detector.IsOverloaded);
     }
+
+    [Fact]
+    public void A_rise_counts_from_its_third_step_until_the_number_of_calls_is_steady()
+    {
+        var detector = new OverloadDetector();
+        int[] calls = [100, 100, 200, 200, 300, 300, .. Enumerable.Repeat(300, 10)];
+
+        var rising = Array.ConvertAll(calls, each =>
+        {
+            detector.Tick(each, connections: 0, longestWait: TimeSpan.Zero, isStalled: false);
+            return detector.IsRising;
+        });
+
+        Assert.Equal([.. new bool[5], .. Enumerable.Repeat(true, 10), false], rising);
+    }
 }
