@@ -5,9 +5,12 @@
 #   dotnet build -c Release && test/Measure/compare-grown.sh [CHORE...]
 #
 # There are ROWS (5000000, a multiple of 100) orders of about 250 bytes, and one index. The application makes 500 calls
-# a second: 75 % gets, 20 % puts, and 5 % queries of 20 rows by the index. It warms up for WARM (60) seconds, and is
-# then measured alone for SECS (30). That is the chore `quiet`, which always comes first. The others follow as given:
+# a second: 75 % gets, 20 % puts that change the indexed field, and 5 % queries of 20 rows by the index. It warms up
+# for WARM (60) seconds, and is then measured alone for SECS (30). That is the chore `quiet`, which always comes first.
+# The others follow as given:
 #
+# count     all rows                                                filter    counts a tenth, without an index
+# read      all rows as objects                                     index     builds a second one, of the time
 # scans     64 callers ask one query each that no index serves      update    changes the indexed field of a fifth
 # backup    against pg_dump                                         expiry    a fifth as many keys expire together
 # restore   into a second keyspace, until its index is ready        deletion  of the fifth that `update` changes
@@ -30,7 +33,7 @@ built=bin/${CONFIGURATION:-Release}/net10.0
 program=${BINARY:-$repository/src/Silo/$built/graindb}
 : "${ROWS:=5000000}" "${BOUND:=600}" "${MEGABYTES:=1024}" "${BASE_PORT:=28200}"
 declare -A port=([graindb]=$BASE_PORT)
-all_chores="scans backup restore rebuild update expiry deletion build"
+all_chores="count filter read index scans backup restore rebuild update expiry deletion build"
 read -ra chores <<<"${*:-$all_chores}"
 read -ra sides <<<"${SIDES:-graindb postgres}"
 usage() { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2 && exit 2; }
@@ -54,7 +57,7 @@ load() {
         began=$(now)
         deadline=$((began + 3600000))
         client $chore >"$scratch/result" || { cat "$scratch/result" >&2 && exit 1; }
-        echo "$side $chore, without the application: $(seconds_since "$began") s"
+        echo "$side $chore, without the application: $(seconds_since "$began") s ($(cat "$scratch/result"))"
     done
 }
 

@@ -69,6 +69,9 @@ is_whole() {
 do_graindb_quiet() { sleep "${SECS:-30}"; }
 do_postgres_quiet() { do_graindb_quiet; }
 
+after_graindb_index() { ask graindb 0 /v1/keyspaces/orders/indexes/by-time -X DELETE; }
+after_postgres_index() { sql -c 'DROP INDEX by_time'; }
+
 before_graindb_build() { ask graindb 0 /v1/keyspaces/orders/indexes/by-customer -X DELETE; }
 before_postgres_build() { sql -c 'DROP INDEX by_customer'; }
 

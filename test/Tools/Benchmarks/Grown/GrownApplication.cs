@@ -64,7 +64,7 @@ internal sealed class GrownApplication(string side, string connection, GrownOrde
         var p99 = times[(int)(times.Count * 0.99)];
         if (isQuiet)
             _quietP99[kind] = p99;
-        return $"  {kind, -5}  p50 {times[times.Count / 2], 7:0.0}  p99 {p99, 7:0.0}  max {times[^1], 7:0.0} ms  "
+        return $"  {kind, -5}  p50 {times[times.Count / 2], 7:0.00}  p99 {p99, 7:0.0}  max {times[^1], 7:0.0} ms  "
             + $"p99/quiet {p99 / _quietP99.GetValueOrDefault(kind, p99), 6:0.0}";
     }
 
@@ -73,7 +73,7 @@ internal sealed class GrownApplication(string side, string connection, GrownOrde
         {
             0 => ("query", QueryAsync),
             3 or 8 or 13 or 18 => ("put", () =>
-                _bank.PutAsync(GrownOrders.Table, orders.Of(orders.AnyOfApplication()))
+                _bank.PutAsync(GrownOrders.Table, orders.AnyMoved())
             ),
             _ => ("get", GetAsync),
         };
@@ -87,7 +87,7 @@ internal sealed class GrownApplication(string side, string connection, GrownOrde
 
     private async Task QueryAsync()
     {
-        var customer = orders.CustomerOf(orders.AnyOfApplication());
+        var customer = orders.CustomerOf(orders.AnyThatStays());
         var found = _bank is GrainDbBank graindb
             ? await QueryAsync(graindb.Any, customer)
             : await _bank.QueryAsync(GrownOrders.Table, customer, GrownOrders.OfCustomer);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using GrainDb.Benchmarks.Client;
 using GrainDb.Client;
@@ -15,6 +16,9 @@ internal sealed class GrownChores(GrownOrders orders)
     /// <summary>Keys a second. At this rate, all expiring keys are written before they expire.</summary>
     private const int SlowestLoad = 8_000;
 
+    /// <summary>Starts when the client is connected, because the start of a program takes longer than some chores.</summary>
+    private readonly Stopwatch _clock = new();
+
     /// <summary>Prints the chore's result, or why it failed.</summary>
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(string side, string connection, string chore, TextWriter output)
@@ -22,7 +26,10 @@ internal sealed class GrownChores(GrownOrders orders)
         try
         {
             var doing = side == "postgres" ? OnPostgresAsync(connection, chore) : OnGrainDbAsync(connection, chore);
-            await output.WriteLineAsync(await doing);
+            var result = await doing;
+            using var self = Process.GetCurrentProcess();
+            var cost = $" in {_clock.Elapsed.TotalSeconds:0.00} s, by a client of {self.PeakWorkingSet64 >> 20} MiB";
+            await output.WriteLineAsync(chore == "put-expiring" ? result : result + cost);
             return 0;
         }
         catch (Exception failure) when (failure is GrainDbException or NpgsqlException or TimeoutException)
@@ -45,10 +52,20 @@ internal sealed class GrownChores(GrownOrders orders)
     {
         using var client = new GrainDbClient(connection);
         var table = client.Keyspace<Order>(Table);
+        await (chore == "load" ? client.CreateKeyspaceAsync(Table) : (Task)table.GetAsync(Order.KeyOf(0)));
+        _clock.Start();
         switch (chore)
         {
+            case "count":
+                return $"{await table.CountAsync(KeyRange.All)} rows";
+            case "filter":
+                return $"{await table.Query().Where(order => order.State == "open").CountAsync()} rows";
+            case "read":
+                return $"{await table.ScanAsync().LongCountAsync()} rows";
+            case "index":
+                await table.CreateIndexAsync(GrownOrders.SecondIndex, prefix: default, [order => order.Placed]);
+                return $"{orders.Rows} rows";
             case "load":
-                await client.CreateKeyspaceAsync(Table);
                 return $"{await table.PutManyAsync(Keyed(orders.First(orders.Rows)))} rows";
             case "build":
                 await table.CreateIndexAsync(GrownOrders.Index, prefix: default, [order => order.Customer]);
@@ -88,8 +105,19 @@ internal sealed class GrownChores(GrownOrders orders)
     {
         await using var source = NpgsqlDataSource.Create($"{connection};CommandTimeout=0");
         var old = $"k < '{Order.KeyOf(orders.Fifth)}'";
+        await RunAsync("SELECT 1");
+        _clock.Start();
         switch (chore)
         {
+            case "count":
+                return $"{await CountAsync("true")} rows";
+            case "filter":
+                return $"{await CountAsync("v ->> 'State' = 'open'")} rows";
+            case "read":
+                return $"{await ReadAsync(source)} rows";
+            case "index":
+                await RunAsync($"CREATE INDEX CONCURRENTLY by_time ON {Table} ((v ->> 'Placed'), k)");
+                return $"{orders.Rows} rows";
             case "load":
                 await RunAsync($"CREATE TABLE {Table} (k text PRIMARY KEY, v jsonb NOT NULL)");
                 await CopyAsync(source);
@@ -115,6 +143,22 @@ internal sealed class GrownChores(GrownOrders orders)
             await using var command = source.CreateCommand(sql);
             return await command.ExecuteNonQueryAsync();
         }
+
+        async Task<object?> CountAsync(string condition)
+        {
+            await using var command = source.CreateCommand($"SELECT count(*) FROM {Table} WHERE {condition}");
+            return await command.ExecuteScalarAsync();
+        }
+    }
+
+    private static async Task<int> ReadAsync(NpgsqlDataSource source)
+    {
+        await using var command = source.CreateCommand($"SELECT v, k FROM {Table}");
+        await using var rows = await command.ExecuteReaderAsync();
+        var count = 0;
+        for (; await rows.ReadAsync(); count++)
+            _ = (JsonSerializer.Deserialize<Order>(rows.GetFieldValue<byte[]>(0)), rows.GetString(1));
+        return count;
     }
 
     private async Task CopyAsync(NpgsqlDataSource source)
