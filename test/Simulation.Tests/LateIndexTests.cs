@@ -182,6 +182,16 @@ public sealed class LateIndexTests : IDisposable
         Assert.False(Progress().IsBuilt);
     }
 
+    [Fact]
+    public void A_build_tells_how_many_keys_it_has_passed()
+    {
+        BeginBuild();
+
+        Assert.True(Cluster.Until(() => Progress() is { IsBuilt: false, PassedKeys: > 10 }, Timeout));
+        Assert.True(Cluster.Until(() => Progress().IsBuilt, SimulatedCluster.EndsWithin));
+        Assert.Equal(Rows, Progress().PassedKeys);
+    }
+
     private void BeginBuild()
     {
         _calm.Write(

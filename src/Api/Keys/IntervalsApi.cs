@@ -77,7 +77,7 @@ internal sealed class IntervalsApi(
         // In a hash-partitioned keyspace a page can be empty, so the time bounds the work too.
         do
         {
-            query = query with { Limit = Math.Min(KeyLimits.MaxScanLimit, MaxCountedKeys - count) };
+            query = query with { Limit = Math.Min(KeyLimits.MaxScanLimit, MaxCountedKeys - count), CountOnly = true };
             var page = await store.ScanAsync(
                 request.Keyspace,
                 query,
@@ -87,7 +87,7 @@ internal sealed class IntervalsApi(
             );
             if (page.Failure is not null)
                 return GoneCursor.Of(page.Failure, request.Keyspace, continues: query.ResumeKey is not null);
-            count += page.Items.Count;
+            count += page.Counted + page.Items.Count;
             query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
         } while (query.ResumeKey is not null && count < MaxCountedKeys && deadline.Left > request.Timeout / 2);
 

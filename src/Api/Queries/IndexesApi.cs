@@ -206,6 +206,9 @@ internal sealed class IndexesApi(IIndexes indexes)
             status.IsReady ? "ready" : "building",
             (long)status.Lag.TotalMilliseconds,
             status.Problem
-        );
+        )
+        {
+            PassedKeys = status.IsReady ? null : status.PassedKeys,
+        };
     }
 }

@@ -77,7 +77,14 @@ public sealed record IndexView(
     [property: ClosedSet("building ready")] string State,
     [property: Description("How far it is behind the present. Up to a second is usual.")] long LagMs,
     [property: Description("Why its last step failed; absent if it did not.")] string? Problem
-);
+)
+{
+    [Description(
+        "While it is built: the keys that the build has passed. It begins again at 0 after a change of the index's "
+            + "leader, although the build goes on where it was."
+    )]
+    public long? PassedKeys { get; init; }
+}
 
 /// <summary>The indexes of a keyspace, by name.</summary>
 public sealed record IndexList(IReadOnlyList<IndexView> Indexes);

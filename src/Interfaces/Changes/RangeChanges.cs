@@ -147,6 +147,13 @@ public sealed record RangeChangesResult : IFailable<RangeChangesResult>
     [Id(3)]
     public bool HadNoIntents { get; init; }
 
+    /// <summary>
+    /// Whether no limit has left a change out. With <see cref="HadNoIntents"/>, an answer with changes then misses no
+    /// acknowledged write either. Nodes before 0.7.0 never say so.
+    /// </summary>
+    [Id(4)]
+    public bool IsWhole { get; init; }
+
     /// <summary>A request that failed.</summary>
     public static RangeChangesResult Failed(Failure failure) => new() { Failure = failure };
 }

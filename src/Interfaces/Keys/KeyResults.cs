@@ -199,6 +199,10 @@ public sealed record ScanResult : IFailable<ScanResult>
     [Id(9)]
     public DigestRow[]? Digest { get; init; }
 
+    /// <summary>Of a scan with <see cref="ScanQuery.CountOnly"/>: the rows that it has left out.</summary>
+    [Id(10)]
+    public int Counted { get; init; }
+
     /// <summary>A failed scan.</summary>
     public static ScanResult Failed(Failure failure) => new() { Failure = failure };
 }

@@ -24,6 +24,13 @@ public sealed record ScanQuery(
 )
 {
     /// <summary>
+    /// Whether the rows may be left out, and only counted in <see cref="ScanResult.Counted"/>. A store that does not
+    /// know this returns them, so add both numbers.
+    /// </summary>
+    [Id(7)]
+    public bool CountOnly { get; init; }
+
+    /// <summary>
     /// The smallest key above every key with this prefix (exclusive end of a prefix scan); null when there is none
     /// (empty prefix, or all bytes 0xFF).
     /// </summary>

@@ -37,4 +37,8 @@ internal interface IIndexes
 /// <param name="IsReady">Whether it has all keys.</param>
 /// <param name="Lag">How far it is behind the present.</param>
 /// <param name="Problem">Why the last step of its indexer failed; null if it did not.</param>
-internal sealed record IndexStatus(IndexDefinition Definition, bool IsReady, TimeSpan Lag, string? Problem);
+internal sealed record IndexStatus(IndexDefinition Definition, bool IsReady, TimeSpan Lag, string? Problem)
+{
+    /// <inheritdoc cref="IndexProgress.PassedKeys"/>
+    public long PassedKeys { get; init; }
+}

@@ -41,6 +41,10 @@ public sealed record IndexProgress : IFailable<IndexProgress>
     [Id(6)]
     public bool IsWide { get; init; }
 
+    /// <summary>The keys that this indexer has passed in a build. Nodes before 0.7.0 do not count them.</summary>
+    [Id(7)]
+    public long PassedKeys { get; init; }
+
     /// <summary>A failed request.</summary>
     public static IndexProgress Failed(Failure failure) => new() { Failure = failure };
 

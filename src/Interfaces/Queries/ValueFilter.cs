@@ -28,7 +28,17 @@ public sealed record ValueFilter(
     /// <summary>Asks for a digest with the sums of this field, which is JSON.</summary>
     [Id(7)]
     public byte[]? Sum { get; init; }
+
+    /// <summary>Asks for a digest with the entries of an index. Nodes before 0.7.0 must not get it.</summary>
+    [Id(8)]
+    public WantedEntries? Entries { get; init; }
 }
+
+/// <summary>What the build of an index wants of a page of keys.</summary>
+/// <param name="Fields">Those of the index, as JSON.</param>
+/// <param name="Count">The page ends at the first key after so many entries.</param>
+[GenerateSerializer, Immutable, Alias("graindb.wanted-entries")]
+public sealed record WantedEntries([property: Id(0)] string Fields, [property: Id(1)] int Count);
 
 /// <summary>The work of one page of a query.</summary>
 /// <param name="Keys">The keys that it passed.</param>

@@ -140,6 +140,10 @@ public sealed record RangeScan(
     /// </summary>
     [Id(15)]
     public TimeSpan? Patience { get; init; }
+
+    /// <summary>See <see cref="ScanQuery.CountOnly"/>. Nodes before 0.7.0 ignore it, and return the rows.</summary>
+    [Id(16)]
+    public bool CountOnly { get; init; }
 }
 
 /// <summary>An interval of the user's keys.</summary>

@@ -127,6 +127,7 @@ public sealed class FollowerReader(
                 return new ScanResult
                 {
                     Items = page.Items,
+                    Counted = page.Counted,
                     ResumeKey = page.ResumeKey,
                     Figures = page.Figures,
                     Digest = page.ToDigest(),

@@ -190,6 +190,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             ? new ScanResult
             {
                 Items = page.Items,
+                Counted = page.Counted,
                 ResumeKey = page.ResumeKey,
                 Figures = page.Figures,
                 Digest = page.ToDigest(),

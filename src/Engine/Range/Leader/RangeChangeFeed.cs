@@ -137,6 +137,7 @@ public sealed class RangeChangeFeed
                             Changes = changes.ConvertAll(ToChange),
                             Resolved = selection.Resolved,
                             HadNoIntents = hadNoIntents,
+                            IsWhole = selection.IsWhole,
                         };
                 }
 

@@ -61,14 +61,20 @@ internal sealed class ScanPage
 
     /// <summary>
     /// An indexer's lookups never wait in the lane, because queries wait for them. Only an indexer looks keys up
-    /// linearizably: a query has named its snapshot before, and takes the nearest replica.
+    /// linearizably: a query has named its snapshot before, and takes the nearest replica. A build always waits there.
     /// </summary>
     public int SlicesAtOnce =>
-        Request is { Keys: not null, Consistency.Level: ReadLevel.Linearizable }
-            ? int.MaxValue
-            : SlicedWalk.UsualSlicesAtOnce;
+        Request switch
+        {
+            { Keys: not null, Consistency.Level: ReadLevel.Linearizable } => int.MaxValue,
+            { Values.Entries: not null } => 0,
+            _ => SlicedWalk.UsualSlicesAtOnce,
+        };
 
     public List<ScanItem> Items { get; } = [];
+
+    /// <summary>The rows that it has only counted.</summary>
+    public int Counted { get; private set; }
 
     /// <summary>The beginning of the next page; null at the end of the interval.</summary>
     public byte[]? ResumeKey { get; private set; }
@@ -77,7 +83,12 @@ internal sealed class ScanPage
 
     private bool TakesAll => Request is { Filter: null, LeasedOnly: false, Values: null };
 
-    private bool IsFull => Items.Count >= Request.Limit || _bytesLeft <= 0 || _sieve is { IsSpent: true };
+    /// <summary>Whether the page keeps so few rows of a slice that it is cheaper to copy only those.</summary>
+    private bool CopiesLate => Request.CountOnly || _sieve is not null;
+
+    private int RowsLeft => Request.Limit - Items.Count - Counted;
+
+    private bool IsFull => RowsLeft <= 0 || _bytesLeft <= 0 || _sieve is { IsSpent: true };
 
     /// <summary>A late page ends with what it has, so the lane does no work for which nobody waits any more.</summary>
     private bool IsLate => _slices >= SlicesAtOnce && _patience is { IsOver: true };
@@ -91,11 +102,18 @@ internal sealed class ScanPage
         _slices++;
         if (Request.Keys is { } keys)
             return LookUpSlice(store, keys, at);
-        var limit = TakesAll ? Math.Min(_sliceRows, Request.Limit - Items.Count) : _sliceRows;
+        var limit = TakesAll ? Math.Min(_sliceRows, RowsLeft) : _sliceRows;
         var isKeysOnly = Request is { KeysOnly: true, Values: null };
         _slice.Clear();
         _slice.EnsureCapacity(Math.Min(limit, UsualRows));
-        var slice = store.Scan(new(Start, End, at, limit, _bytesLeft, Request.Reverse, isKeysOnly), _slice);
+        var slice = store.Scan(
+            new(Start, End, at, limit, _bytesLeft, Request.Reverse, isKeysOnly)
+            {
+                Borrows = CopiesLate,
+                IsOfLongScan = _slices > SlicesAtOnce,
+            },
+            _slice
+        );
         if (_sieve is null)
             return AddSlice(slice);
         _unsifted = slice;
@@ -128,7 +146,7 @@ internal sealed class ScanPage
     {
         var resumeKey = slice.ResumeKey;
         _examined += slice.Examined;
-        if (TakesAll)
+        if (TakesAll && !Request.CountOnly)
             Items.EnsureCapacity(Items.Count + _slice.Count);
         foreach (var row in _slice)
         {
@@ -158,9 +176,13 @@ internal sealed class ScanPage
     private bool TryAdd(MvccRow row)
     {
         var passes = Passes(row.Key);
-        if (_sieve?.Takes(row, RoutingKey.ToUserKey(_partitioning, row.Key.Span), passes) ?? passes)
-            Take(row);
-        return _sieve is not { HasRefused: true };
+        if (!(_sieve?.Takes(row, RoutingKey.ToUserKey(_partitioning, row.Key.Span), passes) ?? passes))
+            return _sieve is not { HasRefused: true };
+        if (Request.CountOnly)
+            Counted++;
+        else
+            Take(CopiesLate ? VersionScans.Copy(row) : row);
+        return true;
     }
 
     private void Take(MvccRow row)

@@ -158,6 +158,7 @@ internal sealed class ScanPlan
         (_start, _end) = ScanBounds.Of(_query, _map.Keyspace.Partitioning);
         var items = new ScanRows(_map.Keyspace.Partitioning);
         var bytes = KeyLimits.MaxScanPageBytes;
+        var counted = 0;
         ScanResult? last = null;
         var figures = default(QueryFigures);
         var digest = Digest.Of(Values);
@@ -168,7 +169,7 @@ internal sealed class ScanPlan
                 _start,
                 _end,
                 at,
-                _query.Limit - items.Count,
+                _query.Limit - items.Count - counted,
                 _query.Reverse,
                 _query.KeysOnly,
                 bytes,
@@ -179,6 +180,7 @@ internal sealed class ScanPlan
                 Consistency = _consistency,
                 MayReadEarlier = mayReadEarlier,
                 Reader = reader,
+                CountOnly = _query.CountOnly,
                 Patience = IsBrief ? TimeSpan.Zero : PageTime?.Left,
                 Values = Values is null ? null : Values with { MaxKeys = Values.MaxKeys - figures.Keys },
             };
@@ -193,6 +195,7 @@ internal sealed class ScanPlan
             at = page.ReadTimestamp;
             staleness = page.Staleness > staleness.GetValueOrDefault() ? page.Staleness : staleness ?? page.Staleness;
             items.Add(page.Items);
+            counted += page.Counted;
             foreach (var item in page.Items)
                 bytes -= item.Key.Length + item.Value.Length;
 
@@ -208,7 +211,12 @@ internal sealed class ScanPlan
                 _start = next;
             if (
                 !IsExhausted
-                && (items.Count >= _query.Limit || bytes <= 0 || IsSpent(figures) || digest is { IsFull: true })
+                && (
+                    items.Count + counted >= _query.Limit
+                    || bytes <= 0
+                    || IsSpent(figures)
+                    || digest is { IsFull: true }
+                )
             )
                 return Result(next);
         }
@@ -220,6 +228,7 @@ internal sealed class ScanPlan
                 new()
                 {
                     Items = items.All,
+                    Counted = counted,
                     ResumeKey = resume,
                     ReadTimestamp = at,
                     ServedBy = last?.ServedBy,

@@ -13,9 +13,6 @@ namespace GrainDb.Engine.Queries;
 /// </summary>
 internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
 {
-    /// <summary>The old and new entries of one more key still fit into a transaction.</summary>
-    private const int FullBytes = 2 << 20;
-
     /// <summary>Whether each entry is put, or else deleted. A long step can meet a key twice.</summary>
     private readonly Dictionary<ReadOnlyMemory<byte>, bool> _changes = new(KeyComparer.Instance);
     private int _bytes;
@@ -32,7 +29,7 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
 
     public bool IsEmpty => _changes.Count == 0;
 
-    public bool IsFull => _changes.Count >= context.Batch || _bytes >= FullBytes;
+    public bool IsFull => _changes.Count >= context.Batch || _bytes >= ComputedEntries.FullBytes;
 
     public async Task LoadAsync(CancellationToken stopping)
     {
@@ -54,6 +51,13 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
     {
         Note(before, except: after, isPut: false);
         Note(after, except: before, isPut: true);
+    }
+
+    /// <summary>Notes the entries of keys that had none.</summary>
+    public void Add(IEnumerable<ReadOnlyMemory<byte>> entries)
+    {
+        foreach (var entry in entries)
+            _bytes += _changes.TryAdd(entry, true) ? entry.Length : 0;
     }
 
     public async Task CommitAsync(ProgressRow next, CancellationToken stopping)

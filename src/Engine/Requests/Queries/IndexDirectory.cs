@@ -77,7 +77,10 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
             }
 
             var isReady = progress.IsBuilt && progress.IsWide;
-            return new(index.Definition, isReady, context.LagOf(progress), progress.Problem);
+            return new(index.Definition, isReady, context.LagOf(progress), progress.Problem)
+            {
+                PassedKeys = progress.PassedKeys,
+            };
         }
     }
 

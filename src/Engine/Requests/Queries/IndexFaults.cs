@@ -17,5 +17,7 @@ internal static class IndexFaults
         // A query takes the index as it is.
         NoWait = new(),
         // A query takes keys for unchanged although their range has an intent.
-        QuietPastIntent = new();
+        QuietPastIntent = new(),
+        // A query does not wait for the entries of a changed value that meets it.
+        IgnoresLaterMatches = new();
 }

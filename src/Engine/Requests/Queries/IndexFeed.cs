@@ -105,19 +105,33 @@ internal sealed class IndexFeed
     }
 
     /// <summary>
-    /// Returns a present timestamp up to which no key has changed since an earlier one; null if one may have.
+    /// Returns all changes after a timestamp and up to a present one, which has every acknowledged write. Returns null
+    /// if one answer of each range does not prove that.
     /// </summary>
-    public async Task<Timestamp?> FindUnchangedUntilAsync(Timestamp after, TimeSpan timeout)
+    public async Task<(List<RangeChange> Changes, Timestamp Present)?> FindAllSinceAsync(
+        Timestamp after,
+        TimeSpan timeout
+    )
     {
-        var request = _template with { After = after, MaxChanges = 1, Feed = Guid.Empty };
+        var request = _template with
+        {
+            After = after,
+            MaxChanges = LaterChanges.MaxKeys,
+            MaxBytes = LaterChanges.MaxBytes,
+            Feed = Guid.Empty,
+        };
         var answers = await Task.WhenAll(
             Ranges.Select(range => AskAsync(range, request, timeout, CancellationToken.None))
         );
-        return Array.TrueForAll(answers, each =>
-            each.Changes is [] && (each.HadNoIntents || IndexFaults.QuietPastIntent)
-        )
-            ? Timestamp.Later(after, answers.Min(each => each.Resolved))
-            : null;
+        if (Array.Exists(answers, each => !each.HadNoIntents && !IndexFaults.QuietPastIntent))
+            return null;
+        if (Array.Exists(answers, each => each is { Changes.Count: > 0, IsWhole: false }))
+            return null;
+
+        // A change above that timestamp may be acknowledged, and the slowest range can still get one below it.
+        var present = Timestamp.Later(after, answers.Min(each => each.Resolved));
+        var changes = answers.SelectMany(each => each.Changes).ToList();
+        return changes.Exists(change => change.Version > present) ? null : (changes, present);
     }
 
     private async Task<RangeChangesResult> AskAsync(

@@ -14,7 +14,7 @@ namespace GrainDb.Engine.Queries;
 internal sealed class IndexPage(
     ParsedQuery query,
     IndexPlan plan,
-    IndexProgress pair,
+    IndexSnapshot snapshot,
     IndexContext context,
     TimeBudget budget,
     CancellationToken cancellationToken
@@ -24,6 +24,7 @@ internal sealed class IndexPage(
     private static readonly TimeSpan SettledAge = TimeSpan.FromSeconds(5);
 
     private readonly QueryRequest _request = query.Request;
+    private readonly IndexProgress _progress = snapshot.Progress;
     private readonly Digest? _digest = plan.IsOrdered ? null : Digest.Of(query.Filter);
     private readonly List<ScanItem> _items = [];
     private int _scans,
@@ -77,16 +78,16 @@ internal sealed class IndexPage(
         {
             Items = _items,
             Digest = _digest?.ToRows(),
-            ReadTimestamp = pair.Done,
+            ReadTimestamp = _progress.Done,
             Figures = new(_examined, _examined, _matched),
             Staleness =
                 _request.Consistency.Level == ReadLevel.Linearizable
                     ? null
-                    : FollowerReader.AgeOf(pair.Done, context.Clock),
+                    : FollowerReader.AgeOf(_progress.Done, context.Clock),
         };
         return new(
             page,
-            resume is null ? null : new(pair.Done, resume, plan.Index.Id, pair.EntriesAt),
+            resume is null ? null : new(_progress.Done, resume, plan.Index.Id, _progress.EntriesAt),
             plan.Index.Definition.Name
         );
     }
@@ -154,7 +155,7 @@ internal sealed class IndexPage(
                 plan.Index.Entries,
                 scan with
                 {
-                    AsOf = pair.EntriesAt,
+                    AsOf = _progress.EntriesAt,
                 },
                 query.Nearest,
                 budget.Left,
@@ -165,7 +166,7 @@ internal sealed class IndexPage(
     /// <returns>The resume key if the page ends among these entries, else null.</returns>
     private async ValueTask<byte[]?> ExamineAsync(List<FoundEntry> entries)
     {
-        var at = Timestamp.Later(pair.UnchangedSince, pair.Done.Add(-SettledAge));
+        var at = Timestamp.Later(_progress.UnchangedSince, _progress.Done.Add(-SettledAge));
         ScanItem?[] rows = [];
         for (int next = 0, row = 0; next < entries.Count; next++, _examined++)
         {
@@ -196,8 +197,13 @@ internal sealed class IndexPage(
         return null;
     }
 
+    /// <summary>
+    /// A key that has changed later is no match, although its value may be one at an earlier snapshot.
+    /// </summary>
     private bool IsAsked(FoundEntry entry) =>
-        entry.Key.Span.StartsWith(_request.Prefix) && entry.Key.Span.EndsWith(_request.Suffix);
+        entry.Key.Span.StartsWith(_request.Prefix)
+        && entry.Key.Span.EndsWith(_request.Suffix)
+        && !snapshot.Later.Contains(entry.Key);
 
     /// <summary>Only valid JSON has entries, so the value needs no validation.</summary>
     private void Examine(FoundEntry entry, ScanItem? found)

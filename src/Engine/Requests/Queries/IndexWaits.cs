@@ -34,24 +34,25 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
     }
 
     /// <summary>Returns the snapshots to read, or why the index cannot serve.</summary>
-    public async Task<IndexProgress> WaitAsync(
+    public async Task<IndexSnapshot> WaitAsync(
         CatalogIndex index,
-        ReadConsistency consistency,
+        ParsedQuery query,
         TimeBudget budget,
         CancellationToken cancellationToken
     )
     {
+        var consistency = query.Request.Consistency;
         if (IndexFaults.NoWait)
             consistency = consistency with { Level = ReadLevel.Eventual };
         if (index.FindEntries(context.Catalog.Current!) is null)
-            return Judge(index, new(), Timestamp.Zero);
+            return new(Judge(index, new(), Timestamp.Zero));
         if (
             consistency.Level != ReadLevel.Linearizable
             && await FindFreshAsync(index, consistency, budget, cancellationToken) is { } last
         )
-            return last;
+            return new(last);
         if (consistency.LocalOnly)
-            return IndexProgress.Failed(index.NotReady("its nearest replica is too old, and fallback is none"));
+            return new(IndexProgress.Failed(index.NotReady("its nearest replica is too old, and fallback is none")));
 
         var shared = _rounds
             .GetValue(index, key =>
@@ -61,12 +62,14 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
         await shared.WaitAsync(budget.Left, context.Time, cancellationToken).Quietly();
         cancellationToken.ThrowIfCancellationRequested();
         if (!shared.IsCompleted)
-            return IndexProgress.Failed(index.NotReady("its indexer does not answer in time"));
-        var (present, progress) = await shared;
+            return new(IndexProgress.Failed(index.NotReady("its indexer does not answer in time")));
+        var (present, progress, later) = await shared;
         present = Timestamp.Later(present, consistency.Seen);
-        if (progress is not { Failure: null, IsBuilt: false } && !progress.Shows(present) && !budget.IsOver)
+        if (progress.Shows(present) && !later.MayMatch(query))
+            return new(progress) { Later = later };
+        if (!later.IsEmpty || (progress is not { Failure: null, IsBuilt: false } && !budget.IsOver))
             progress = await context.AskAsync(index, present, budget.Left, cancellationToken);
-        return Judge(index, progress, present);
+        return new(Judge(index, progress, present));
     }
 
     private IndexProgress Judge(CatalogIndex index, IndexProgress progress, Timestamp present)
@@ -110,4 +113,12 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
                 || FollowerReader.AgeOf(progress.Done, context.Clock) <= consistency.MaxStaleness
             );
     }
+}
+
+/// <summary>What one query reads by an index.</summary>
+/// <param name="Progress">Names the snapshots of the keys and of the entries, or why the index cannot serve.</param>
+internal sealed record IndexSnapshot(IndexProgress Progress)
+{
+    /// <summary>The keys whose entries are outdated. None of them meets the query.</summary>
+    public LaterChanges Later { get; init; } = LaterChanges.None;
 }

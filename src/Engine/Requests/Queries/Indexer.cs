@@ -1,6 +1,5 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Feeds;
-using GrainDb.Engine.Keys;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -40,6 +39,7 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
     private volatile bool _hasEnded,
         _isStalled;
     private long _failingSince;
+    private long _passedKeys;
     private EntryWriter? _writer;
 
     /// <summary>The version of the row to which the progress belongs.</summary>
@@ -185,55 +185,22 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         return writer;
     }
 
-    /// <summary>
-    /// Adds or widens a page of keys, and returns the pause after it. Each transaction ends at a key.
-    /// </summary>
+    /// <summary>Adds or widens some keys, and returns the pause after that.</summary>
     private async Task<TimeSpan> BuildAsync(EntryWriter writer, Timestamp done, CancellationToken stopping)
     {
-        var row = writer.Row with { Done = done };
-        var widens = row.Built is null;
-        var map = context.Catalog.Current!.FindActive(index.Keyspace)
-            ?? throw new GrainDbException(KeyRoute.NoKeyspace(index.Keyspace));
-        var page = await context.Keys.ScanAsync(
-            index.Keyspace,
-            IndexFeed.ScanOf(index, row.Done, context.Batch, row.Built ?? row.NarrowFrom),
-            new ValueFilter(index.Definition.Suffix, Where: null, CountOnly: false, QueryLimits.MaxExaminedKeys),
-            ReadConsistency.Linearizable,
-            IndexContext.CallTimeout,
-            stopping
-        );
-        var items = page.OrThrow().Items;
-        for (var next = 0; next < items.Count; )
+        await foreach (var keys in new IndexBuilder(index, context, writer, done, stopping).RunAsync(BuildBetweenSteps))
         {
-            if (writer.IsFull)
-                await writer.CommitAsync(row.Reaching(map.RoutingKeyOf(items[next].Key).ToArray()), stopping);
-            next = await context.Nodes.Scheduler.Lane.RunAsync(() => AddEntries(next));
+            _passedKeys += keys;
+            _version = writer.Version;
+            Publish(writer.Row.At(writer.SeenAt));
         }
 
-        await writer.CommitAsync(row.Reaching(page.ResumeKey), stopping);
-        _version = writer.Version;
-        Publish(writer.Row.At(writer.SeenAt));
         return TimeSpan.Zero;
-
-        // Returns the first row that it has left for the next transaction.
-        int AddEntries(int next)
-        {
-            for (; next < items.Count && !writer.IsFull; next++)
-            {
-                var item = items[next];
-                writer.Replace(
-                    widens ? index.Layout.EntriesOf(item.Key.Span, item.Value.Span, isWide: false) : [],
-                    index.Layout.EntriesOf(item.Key.Span, item.Value.Span, widens || row.NarrowFrom is null)
-                );
-            }
-
-            return next;
-        }
     }
 
     private void Publish(IndexProgress progress)
     {
-        _progress = progress;
+        _progress = progress with { PassedKeys = _passedKeys };
         _advanced.Raise();
     }
 }

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -21,39 +22,68 @@ internal sealed class PresentRounds(CatalogIndex index, IndexContext context, Co
     /// <summary>Keeps the snapshot of the entries young, so that its cursors last.</summary>
     private static readonly TimeSpan ReuseFor = TimeSpan.FromSeconds(2);
 
+    private static readonly TimeSpan BusyFor = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>The indexer's last answer. Its <c>Done</c> has moved on since, over the later changes.</summary>
     private IndexProgress _last = new();
-    private long _askedAt;
+    private LaterChanges _later = LaterChanges.None;
+
+    /// <summary>While this lasts, rounds try the short way.</summary>
+    private TimeBudget? _reuse;
+
+    /// <summary>While this lasts, the writers are known to be too busy for the short way.</summary>
+    private TimeBudget? _busy;
 
     /// <summary>Rounds must not overlap.</summary>
     public async Task<PresentRound> RunAsync()
     {
-        if (await TryExtendAsync() is { } done)
-            return new(done, _last = _last with { Done = done });
-        _askedAt = context.Time.GetTimestamp();
+        if (await TryExtendAsync())
+            return new(_last.Done, _last, _later);
+        var reuse = new TimeBudget(context.Time, ReuseFor);
         var present = await PresentSnapshot.SettleAsync(coordination, CancellationToken.None);
-        return new(present, _last = await context.AskAsync(index, present, SharedWait, CancellationToken.None));
+        _last = await context.AskAsync(index, present, SharedWait, CancellationToken.None);
+        _later = LaterChanges.None;
+
+        // The changes of an index that is behind would be dear to find. Only the indexer knows when one becomes wide.
+        _reuse = _last.Shows(present) && _last.IsWide ? reuse : null;
+        return new(present, _last, _later);
     }
 
     /// <summary>
-    /// If no key has changed, the last pair still holds. That needs neither the clocks nor the indexer.
+    /// The short way: the ranges tell what has changed since the last round. That needs neither the clocks nor the
+    /// indexer.
     /// </summary>
-    private async Task<Timestamp?> TryExtendAsync()
+    private async Task<bool> TryExtendAsync()
     {
-        if (!_last.IsWide)
-            return null; // only the indexer knows when that changes
-        var wasQuiet = _last.Shows(_last.UnchangedSince.Next) && context.Time.GetElapsedTime(_askedAt) < ReuseFor;
+        var wasQuiet = _last.Done > _last.UnchangedSince;
+        if (_reuse is not { IsOver: false } || (!wasQuiet && _busy is { IsOver: false }))
+            return false;
         try
         {
-            return wasQuiet && new IndexFeed(index, context, _last.Done) is { Ranges.Length: <= MaxAskedRanges } feed
-                ? await feed.FindUnchangedUntilAsync(_last.Done, SharedWait)
-                : null;
+            var feed = new IndexFeed(index, context, _last.Done);
+            if (feed.Ranges.Length > MaxAskedRanges)
+                return false;
+            if (
+                await feed.FindAllSinceAsync(_last.Done, SharedWait) is var (changes, present)
+                && _later.With(changes, feed.Map.Keyspace.Partitioning) is { } later
+            )
+            {
+                _last = _last with { Done = present };
+                _later = later;
+                return true;
+            }
+
+            // One failure among many rounds is chance. One right after the indexer's answer would repeat.
+            if (_later.IsEmpty)
+                _busy = new(context.Time, BusyFor);
+            return false;
         }
         catch (GrainDbException)
         {
-            return null; // the indexer meets the same, and tells
+            return false; // the indexer meets the same, and tells
         }
     }
 }
 
-/// <summary>The timestamp that a query needs, and how far the index has come.</summary>
-internal sealed record PresentRound(Timestamp Present, IndexProgress Progress);
+/// <summary>The timestamp that a query needs, and how far the index has come, apart from the later changes.</summary>
+internal sealed record PresentRound(Timestamp Present, IndexProgress Progress, LaterChanges Later);

@@ -46,23 +46,23 @@ internal sealed class QueryPage(
             IndexPlan.AllFor(query, map.Indexes),
             map.Keyspace.Partitioning
         );
-        (IndexPlan Plan, IndexProgress Progress)? left = null;
+        (IndexPlan Plan, IndexSnapshot Snapshot)? left = null;
         foreach (var plan in plans.TakeWhile((_, place) => place == 0 || !half.IsOver))
         {
             if (Load == SortLoad.TooManyMatches && Sorts(plan))
                 continue;
-            var progress = await WaitForAsync(plan.Index, half);
-            if (progress.Failure is { } failure)
+            var snapshot = await WaitForAsync(plan.Index, half);
+            if (snapshot.Progress.Failure is { } failure)
                 _refused ??= (plan.Index, failure);
-            else if (plan.NeedsWideIndex && !progress.IsWide)
+            else if (plan.NeedsWideIndex && !snapshot.Progress.IsWide)
                 _refused ??= (
                     plan.Index,
                     plan.Index.NotReady("it is from release 0.4.0, and still gets further entries")
                 );
-            else if (await TryIndexAsync(map, plan, progress, plans[(plans.IndexOf(plan) + 1)..]) is { } page)
+            else if (await TryIndexAsync(map, plan, snapshot, plans[(plans.IndexOf(plan) + 1)..]) is { } page)
                 return page;
             else if (Refusal is null && Load < SortLoad.TooManyMatches)
-                left ??= (plan, progress);
+                left ??= (plan, snapshot);
         }
 
         // The index that was left for its many keys is still better than a scan, if the other one could not serve.
@@ -101,10 +101,11 @@ internal sealed class QueryPage(
             throw new GrainDbException(QueryStore.IndexGone);
         try
         {
-            var progress = isInPresent
-                ? (await WaitForAsync(plan.Index, Share(2))).OrThrow()
-                : new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt);
-            return (await ByIndexAsync(plan, progress, budget, hasOtherWay: false))!;
+            var snapshot = isInPresent
+                ? await WaitForAsync(plan.Index, Share(2))
+                : new(new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt));
+            snapshot.Progress.OrThrow();
+            return (await ByIndexAsync(plan, snapshot, budget, hasOtherWay: false))!;
         }
         catch (GrainDbException) when (plan.Index.FindEntries(context.Catalog.Current!) is null)
         {
@@ -112,12 +113,12 @@ internal sealed class QueryPage(
         }
     }
 
-    private async Task<IndexProgress> WaitForAsync(CatalogIndex index, TimeBudget time)
+    private async Task<IndexSnapshot> WaitForAsync(CatalogIndex index, TimeBudget time)
     {
         var since = context.Time.GetTimestamp();
-        var progress = await waits.WaitAsync(index, _request.Consistency, time, cancellationToken);
+        var snapshot = await waits.WaitAsync(index, query, time, cancellationToken);
         IndexWait += context.Time.GetElapsedTime(since);
-        return progress;
+        return snapshot;
     }
 
     private TimeBudget Share(int parts) => new(context.Time, budget.Left / parts);
@@ -127,7 +128,7 @@ internal sealed class QueryPage(
     private async Task<QueryResult?> TryIndexAsync(
         KeyspaceMap map,
         IndexPlan plan,
-        IndexProgress progress,
+        IndexSnapshot snapshot,
         List<IndexPlan> otherPlans
     )
     {
@@ -135,9 +136,9 @@ internal sealed class QueryPage(
         {
             // A range of entries can be away although the indexer answers. Then a scan needs time too.
             if (!plan.IsOrdered)
-                return await ByIndexAsync(plan, progress, Share(2), hasOtherWay: otherPlans is not []);
+                return await ByIndexAsync(plan, snapshot, Share(2), hasOtherWay: otherPlans is not []);
             return await new OrderedSearch(query, plan, context, budget, cancellationToken).ReadAsync(
-                new(query, plan, progress, context, Share(2), cancellationToken),
+                new(query, plan, snapshot, context, Share(2), cancellationToken),
                 otherPlans,
                 map.Keyspace.Partitioning,
                 TryInPlaceOfOrderedAsync
@@ -159,9 +160,9 @@ internal sealed class QueryPage(
         {
             if (plan is null)
                 return await SortAsync(from => ScanAsync(from, isBrief: false), time, hasOtherWay: true);
-            var progress = await WaitForAsync(plan.Index, Share(8));
-            return progress.Failure is null && (progress.IsWide || !plan.NeedsWideIndex)
-                ? await ByIndexAsync(plan, progress, time, hasOtherWay: true)
+            var snapshot = await WaitForAsync(plan.Index, Share(8));
+            return snapshot.Progress.Failure is null && (snapshot.Progress.IsWide || !plan.NeedsWideIndex)
+                ? await ByIndexAsync(plan, snapshot, time, hasOtherWay: true)
                 : null;
         }
         finally
@@ -172,7 +173,7 @@ internal sealed class QueryPage(
 
     private async Task<QueryResult?> ByIndexAsync(
         IndexPlan plan,
-        IndexProgress progress,
+        IndexSnapshot snapshot,
         TimeBudget time,
         bool hasOtherWay
     )
@@ -181,12 +182,12 @@ internal sealed class QueryPage(
         return page?.Next is { } next
             ? page with
             {
-                Next = next with { Index = plan.Index.Id, EntriesAt = progress.EntriesAt },
+                Next = next with { Index = plan.Index.Id, EntriesAt = snapshot.Progress.EntriesAt },
             }
             : page;
 
         Task<QueryResult> ReadAsync(QueryPosition? from) =>
-            new IndexPage(query, plan, progress, context, new(context.Time, time.Left), cancellationToken).ReadAsync(
+            new IndexPage(query, plan, snapshot, context, new(context.Time, time.Left), cancellationToken).ReadAsync(
                 from?.ResumeKey
             );
     }

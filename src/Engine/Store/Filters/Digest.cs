@@ -18,6 +18,7 @@ internal abstract class Digest
     public static Digest? Of(ValueFilter? filter) =>
         filter switch
         {
+            { Entries: { } wanted } => new ComputedEntries(wanted),
             { Order: { } order } => new BestRows(QueryParser.For(filter).ReadOrder(order.Fields), order),
             { GroupBy: not null } or { Sum: not null } => new GroupSums(
                 QueryParser.For(filter).ReadGroupBy(filter.GroupBy),

@@ -16,6 +16,7 @@ public sealed class ChangeSelection
     private readonly KeyFilter? _filter;
     private readonly int _maxChanges;
     private readonly long _maxBytes;
+    private readonly Timestamp _askedUpTo;
     private long _bytes;
 
     /// <summary>Creates an empty selection for a time interval.</summary>
@@ -29,7 +30,7 @@ public sealed class ChangeSelection
         ArgumentOutOfRangeException.ThrowIfLessThan(maxChanges, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(maxBytes, 1);
         After = after;
-        UpTo = upTo;
+        UpTo = _askedUpTo = upTo;
         _maxChanges = maxChanges;
         _maxBytes = maxBytes;
         _filter = filter;
@@ -55,6 +56,9 @@ public sealed class ChangeSelection
 
     /// <summary>The selection has all changes up to this timestamp.</summary>
     public Timestamp Resolved => IsCut ? UpTo.Previous : UpTo;
+
+    /// <summary>Whether no limit has left a change out.</summary>
+    internal bool IsWhole => Resolved == _askedUpTo;
 
     /// <summary>The number of changes.</summary>
     public int Count { get; private set; }

@@ -5,8 +5,9 @@ namespace GrainDb.Engine.Runs;
 
 /// <summary>
 /// The blocks that a node keeps in memory, in the part of its budget that tables leave free. It evicts by CLOCK. Once
-/// it is full, versions enter only at their second read, so a scan displaces nothing and its blocks die young. Blocks
-/// are immutable, and stay valid for their readers. Thread-safe; a hit takes no lock.
+/// it is full, versions enter only at their second read, and so do those of a long scan at any time. So a scan
+/// displaces nothing and its blocks die young. Blocks are immutable, and stay valid for their readers. Thread-safe; a
+/// hit takes no lock.
 /// </summary>
 internal sealed class BlockCache(MemoryGuard memory)
 {
@@ -60,7 +61,7 @@ internal sealed class BlockCache(MemoryGuard memory)
     }
 
     /// <summary>A request has read a block from its file.</summary>
-    public void Offer(BlockAddress address, byte[] block, bool isIndex)
+    public void Offer(BlockAddress address, byte[] block, bool isIndex, bool onlyIfRepeated = false)
     {
         var (capacity, bytes) = (Capacity, block.Length + EntryBytes);
         lock (_lock)
@@ -68,7 +69,7 @@ internal sealed class BlockCache(MemoryGuard memory)
             _misses++;
             if (
                 bytes > capacity / LargestPart
-                || !(isIndex || _bytes + bytes <= capacity || WasRefused(address, capacity))
+                || !(isIndex || (!onlyIfRepeated && _bytes + bytes <= capacity) || WasRefused(address, capacity))
             )
                 return;
             EvictTo(capacity - bytes);

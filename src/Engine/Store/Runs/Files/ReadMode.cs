@@ -11,4 +11,7 @@ internal enum ReadMode
 
     /// <summary>It reads everything once, as a merge or a backup does.</summary>
     PastCache,
+
+    /// <summary>For a long scan: as <see cref="ThroughCache"/>, but versions enter only at their second read.</summary>
+    CacheIfRepeated,
 }

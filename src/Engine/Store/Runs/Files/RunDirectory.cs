@@ -99,8 +99,8 @@ internal sealed class RunDirectory : IDisposable
         if (mode == ReadMode.CacheOnly)
             return null;
         var block = Load(file, handle);
-        if (mode == ReadMode.ThroughCache)
-            Storage.Cache.Offer(address, block, isIndex);
+        if (mode != ReadMode.PastCache)
+            Storage.Cache.Offer(address, block, isIndex, onlyIfRepeated: mode == ReadMode.CacheIfRepeated);
         return block;
     }
 

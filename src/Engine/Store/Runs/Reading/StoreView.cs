@@ -99,7 +99,8 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     /// </summary>
     public MvccScanResult ScanUnchecked(ScanSlice slice, List<MvccRow> into)
     {
-        var result = VersionScans.Scan(NewCursor(ReadMode.ThroughCache), slice, into, threshold, out var garbage);
+        var mode = slice.IsOfLongScan ? ReadMode.CacheIfRepeated : ReadMode.ThroughCache;
+        var result = VersionScans.Scan(NewCursor(mode), slice, into, threshold, out var garbage);
         if (garbage >= SlowScans.LeastSteps)
             layers.Directory.Garbage.Scans.Note(
                 slice.IsReverse

@@ -37,7 +37,10 @@ internal static class VersionScans
                 continue;
             if (cursor.Head.IsLiveAt(slice.At))
             {
-                into.Add(slice.IsKeysOnly ? new(key.ToArray(), cursor.Head) : Copy(cursor));
+                if (slice.Borrows)
+                    into.Add(new(key, slice.IsKeysOnly ? cursor.Head : cursor.Read()));
+                else
+                    into.Add(slice.IsKeysOnly ? new(key.ToArray(), cursor.Head) : Copy(cursor));
                 rows++;
                 bytes += key.Length + into[^1].Version.Value.Length;
             }
@@ -57,13 +60,14 @@ internal static class VersionScans
     /// <summary>
     /// The cursor's row. It must not keep its block in memory, because answers are limited by their own bytes.
     /// </summary>
-    public static MvccRow Copy(VersionCursor cursor)
+    public static MvccRow Copy(VersionCursor cursor) =>
+        cursor.Entry.IsApart ? new(cursor.Key.ToArray(), cursor.Read()) : Copy(new MvccRow(cursor.Key, cursor.Read()));
+
+    /// <summary>The same for a row of a slice that <see cref="ScanSlice.Borrows"/>.</summary>
+    public static MvccRow Copy(MvccRow row)
     {
-        var (key, version) = (cursor.Key, cursor.Read());
-        if (cursor.Entry.IsApart)
-            return new(key.ToArray(), version);
-        byte[] both = [.. key.Span, .. version.Value.Span];
-        return new(both.AsMemory(0, key.Length), version with { Value = both.AsMemory(key.Length) });
+        byte[] both = [.. row.Key.Span, .. row.Version.Value.Span];
+        return new(both.AsMemory(0, row.Key.Length), row.Version with { Value = both.AsMemory(row.Key.Length) });
     }
 
     private static bool TryNextKey(VersionCursor cursor, ScanSlice slice, byte[]? bound, out ReadOnlyMemory<byte> key)
@@ -88,6 +92,12 @@ internal readonly record struct ScanSlice(
     bool IsKeysOnly = false
 )
 {
+    /// <summary>Whether the rows may lie in their blocks. The caller then copies those that it keeps.</summary>
+    public bool Borrows { get; init; }
+
+    /// <summary>Whether the scan has come so far that it will probably not return to these blocks.</summary>
+    public bool IsOfLongScan { get; init; }
+
     /// <summary>Receives the deleted and expired versions that decide their keys; null if nobody needs them.</summary>
     public List<MvccRow>? Dead { get; init; }
 
