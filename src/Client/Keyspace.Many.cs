@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Bulk;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
 
@@ -32,16 +32,17 @@ public sealed partial class Keyspace<T>
 
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
     /// <summary>
-    /// Stores any number of rows, one batch after the other. The last row of a key wins. <b>The whole is not
-    /// atomic.</b>
+    /// Stores any number of rows in batches, up to three of which are under way at a time. The last row of a key wins.
+    /// <b>The whole is not atomic.</b>
     /// </summary>
-    /// <param name="rows">Keys with their values. It holds at most 1 000 of them, or 1 MiB, at a time.</param>
+    /// <param name="rows">Keys with their values. A batch has at most 1 000 of them, or 1 MiB.</param>
     /// <param name="ttl">Each key disappears this long after its write; null for never.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The number of rows, with those that a later row of the same key has replaced.</returns>
     /// <exception cref="GrainDbException">
-    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain. Any other
-    /// exception, such as one of the source or of a cancellation, has that number in <c>Data["Stored"]</c>.
+    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain, and
+    /// some later ones may be stored too. Any other exception, such as one of the source or of a cancellation, has that
+    /// number in <c>Data["Stored"]</c>.
     /// </exception>
     public async Task<long> PutManyAsync(
         IAsyncEnumerable<(Key Key, T Value)> rows,
@@ -50,7 +51,7 @@ public sealed partial class Keyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(rows);
-        return await RowBatch<Key, Blob>.StoreAllAsync(
+        return await BulkWrite<Key, Blob>.StoreAllAsync(
             rows.Select(row =>
             {
                 // The source may use its buffers again for the next row.
@@ -121,19 +122,17 @@ public sealed partial class Keyspace<T>
     {
         ArgumentNullException.ThrowIfNull(range);
         var query = $"{range.ToQuery(KeysPerPage)}&keysOnly=true";
-        var (cursor, position) = (default(string), range.FirstBound);
-        do
+        var pages = ScanAnswer.ReadAllAsync(
+            range,
+            (cursor, position) => AskForPageAsync(query, cursor, position, range.IsDescending, cancellationToken),
+            readsAhead: true,
+            cancellationToken
+        );
+        await foreach (var page in pages)
         {
-            var answer = await AskForPageAsync(query, cursor, position, range.IsDescending, cancellationToken);
-            var page = answer.Read(WireJson.Default.ScanPage);
-            foreach (var key in answer.ReadKeys(page.Items))
-            {
-                position = key;
+            foreach (var key in page.Keys)
                 yield return key;
-            }
-
-            cursor = page.Cursor;
-        } while (cursor is not null);
+        }
     }
 
     /// <summary>
@@ -142,7 +141,7 @@ public sealed partial class Keyspace<T>
     /// <param name="range">Which keys.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task<long> CountAsync(KeyRange range, CancellationToken cancellationToken = default) =>
-        CountAsync(range, asOf: null, cancellationToken);
+        CountAsync(range, asOf: null, progress: null, cancellationToken);
 
     /// <summary>
     /// Deletes keys, 1 000 in each transaction. <b>The whole is not atomic</b>: after a failure, call it again. A key
@@ -159,7 +158,12 @@ public sealed partial class Keyspace<T>
     public Task<long> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken = default) =>
         DeleteRangeAsync(range, progress: null, cancellationToken);
 
-    internal async Task<long> CountAsync(KeyRange range, string? asOf, CancellationToken cancellationToken)
+    internal async Task<long> CountAsync(
+        KeyRange range,
+        string? asOf,
+        Action<long>? progress,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(range);
         var path = Call.WithQuery($"/v1/count/{UrlPath.Segment(Name)}", range.Bounds);
@@ -170,6 +174,7 @@ public sealed partial class Keyspace<T>
             var call = Read(Call.WithCursor(path, cursor)).Named("count", Name).ScanningFrom(LeaderOfRead(range.Start));
             var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.CountPage);
             (count, cursor) = (count + page.Count, page.Cursor);
+            progress?.Invoke(count);
         } while (cursor is not null);
         return count;
     }

@@ -12,6 +12,7 @@ public sealed partial class Keyspace<T>
     public Query<T> Query(Key prefix = default) =>
         new(new(new(prefix.Bytes, Suffix: ""), Format.Shape, ReadMatchesAsync, new(ListMatchesAsync, GetMatchAsync)));
 
+#pragma warning disable RS0026, RS0027 // The released overload keeps its optional parameter.
     /// <summary>Creates an index unless it exists, and waits until it is built, however long that takes.</summary>
     /// <param name="name">1 to 64 of <c>a-z 0-9 - _ .</c>, beginning with a letter.</param>
     /// <param name="prefix">It serves the queries of keys that begin so.</param>
@@ -24,13 +25,40 @@ public sealed partial class Keyspace<T>
         Key prefix,
         IReadOnlyList<Expression<Func<T, object?>>> fields,
         CancellationToken cancellationToken = default
+    ) => CreateIndexAsync(name, prefix, fields, progress: null, cancellationToken);
+
+    /// <summary>
+    /// Creates an index unless it exists, waits until it is built, and tells meanwhile how far it is.
+    /// </summary>
+    /// <param name="name">1 to 64 of <c>a-z 0-9 - _ .</c>, beginning with a letter.</param>
+    /// <param name="prefix">It serves the queries of keys that begin so.</param>
+    /// <param name="fields">One to four members, or one list.</param>
+    /// <param name="progress">
+    /// Gets the share of the keys that the build has passed, up to twice a second, and 1 when the index is ready. The
+    /// keys are counted once for this. After a change of the index's leader the share begins again at 0, although the
+    /// build goes on where it was.
+    /// </param>
+    /// <param name="cancellationToken">Ends the waiting, but not the build.</param>
+    public Task CreateIndexAsync(
+        string name,
+        Key prefix,
+        IReadOnlyList<Expression<Func<T, object?>>> fields,
+        IProgress<double>? progress,
+        CancellationToken cancellationToken = default
     ) =>
         new QueryText(prefix.Bytes, Suffix: "").BuildIndexAsync(
             fields,
             Format.Shape,
-            definition => BuildIndexAsync(name, definition, cancellationToken),
+            definition =>
+                BuildIndexAsync(
+                    name,
+                    definition,
+                    ReportTo(progress is null ? null : progress.Report, prefix),
+                    cancellationToken
+                ),
             refusal => refusal is GrainDbException { Code: "index_exists" }
         );
+#pragma warning restore RS0026, RS0027
 
     /// <summary>Deletes an index, whether or not it exists.</summary>
     public async Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>
@@ -66,13 +94,27 @@ public sealed partial class Keyspace<T>
         return ToFoundPage(page, page.Items?.ConvertAll(convert) ?? []);
     }
 
-    internal async Task BuildIndexAsync(string name, byte[] definition, CancellationToken cancellationToken)
+    internal BuildReport? ReportTo(Action<double>? progress, Key prefix) =>
+        progress is null ? null : new(progress, token => CountAsync(KeyRange.Prefix(prefix), token));
+
+    internal async Task BuildIndexAsync(
+        string name,
+        byte[] definition,
+        BuildReport? report,
+        CancellationToken cancellationToken
+    )
     {
         var path = IndexPath(name);
-        if (!IsReady(await SendAsync(Call.WriteAgain(HttpMethod.Put, path, definition, "application/json"))))
-            await IndexBuild.WaitAsync(async () => IsReady(await GetAsync()), _transport.Time, cancellationToken);
+        var created = Passed(await SendAsync(Call.WriteAgain(HttpMethod.Put, path, definition, "application/json")));
+        await IndexBuild.WaitAsync(
+            async () => created is null ? null : Passed(await GetAsync()),
+            report,
+            _transport.Time,
+            cancellationToken
+        );
 
-        static bool IsReady(Answer answer) => answer.Read(WireJson.Default.IndexDocument).State == "ready";
+        static long? Passed(Answer answer) =>
+            answer.Read(WireJson.Default.IndexDocument) is { State: not "ready" } index ? index.PassedKeys : null;
 
         Task<Answer> GetAsync() => SendAsync(Call.Harmless(HttpMethod.Get, path));
 

@@ -32,7 +32,7 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
     }
 
     /// <summary>Of a scan in a transaction: runs the request for a page after the earlier calls.</summary>
-    internal Func<Func<Task<Answer>>, Task<Answer>> InOrder { get; init; } = send => send();
+    internal Func<Func<Task<Answer>>, Task<Answer>>? InOrder { get; init; }
 
     /// <summary>
     /// The snapshot that the last enumeration shows. <see cref="Keyspace{T}.WatchAsync"/> from here has exactly the
@@ -52,20 +52,26 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
     /// <inheritdoc/>
     public async IAsyncEnumerator<Entry<T>> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
-        var (cursor, position) = (default(string), _range.FirstBound);
-        do
+        await foreach (
+            var (answer, page, _) in ScanAnswer.ReadAllAsync(
+                _range,
+                AskAsync,
+                readsAhead: InOrder is null,
+                cancellationToken
+            )
+        )
         {
-            var call = _ask(cursor is null ? _path : $"{_path}&cursor={cursor}", position).AcceptingRows();
-            var answer = await InOrder(async () => (await _transport.SendAsync(call, cancellationToken)).Require());
-            var page = answer.Read(WireJson.Default.ScanPage);
             ReadTimestamp = page.ReadTimestamp;
             foreach (var entry in answer.ReadEntries(page.Items, _format))
-            {
-                position = entry.Key;
                 yield return entry;
-            }
+        }
 
-            cursor = page.Cursor;
-        } while (cursor is not null);
+        Task<Answer> AskAsync(string? cursor, Key position)
+        {
+            var call = _ask(cursor is null ? _path : $"{_path}&cursor={cursor}", position).AcceptingRows();
+            return InOrder is null ? SendAsync() : InOrder(SendAsync);
+
+            async Task<Answer> SendAsync() => (await _transport.SendAsync(call, cancellationToken)).Require();
+        }
     }
 }

@@ -14,6 +14,10 @@ namespace GrainDb.Client;
 /// </summary>
 public sealed class TransactionRequest : IJsonOnDeserializing
 {
+    /// <summary>Estimates of the JSON beside the keys and values of puts.</summary>
+    private const int UsualBodyBytes = 256,
+        BytesAroundPut = 112;
+
     private readonly List<Action<Utf8JsonWriter>> _checks = [];
     private readonly List<Action<Utf8JsonWriter>> _reads = [];
     private List<Action<Utf8JsonWriter>> _writes = [];
@@ -25,6 +29,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     /// <summary>The keys that it checks for one version, or for <see cref="UniquePut.Absent"/>.</summary>
     private readonly List<(RawKey Key, string Version)> _expected = [];
     private Session? _firstSession;
+    private long _bytesOfPuts;
     private bool _readsExactly;
     private bool _isFromJson;
 
@@ -151,6 +156,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     /// <summary>For a put whose reservations the request has already.</summary>
     internal TransactionRequest PutWithoutRules<T>(Keyspace<T> keyspace, Key key, Blob blob, TimeSpan? ttl)
     {
+        _bytesOfPuts += ((key.Bytes.Length + (long)blob.Bytes.Length) * 4 / 3) + keyspace.Name.Length + BytesAroundPut;
         return Write(keyspace, key, "put", json =>
         {
             json.WriteBase64String("value64"u8, blob.Bytes.Span);
@@ -289,7 +295,8 @@ public sealed class TransactionRequest : IJsonOnDeserializing
 
     private ReadOnlyMemory<byte> ToJson(TransactionRequest? added)
     {
-        var body = new ArrayBufferWriter<byte>();
+        // A buffer that grows leaves a trail of large arrays, and those cost a bulk write many full collections.
+        var body = new ArrayBufferWriter<byte>((int)Math.Min(UsualBodyBytes + _bytesOfPuts, int.MaxValue / 2));
         using var json = new Utf8JsonWriter(body);
         json.WriteStartObject();
         json.WriteIsolation(Isolation);

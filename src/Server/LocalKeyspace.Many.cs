@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Api.Keys;
-using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Bulk;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -29,13 +29,14 @@ public sealed partial class LocalKeyspace<T>
 
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
     /// <summary>
-    /// Stores any number of rows, one batch after the other, and returns their number. The last row of a key wins, but
-    /// the number includes the rows that it has replaced.
+    /// Stores any number of rows in batches, up to three of which are under way at a time, and returns their number.
+    /// The last row of a key wins, but the number includes the rows that it has replaced.
     /// <b>The whole is not atomic.</b>
     /// </summary>
     /// <exception cref="GrainDbException">
-    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain. Any other
-    /// exception, such as one of the source or of a cancellation, has that number in <c>Data["Stored"]</c>.
+    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain, and
+    /// some later ones may be stored too. Any other exception, such as one of the source or of a cancellation, has that
+    /// number in <c>Data["Stored"]</c>.
     /// </exception>
     public async Task<long> PutManyAsync(
         IAsyncEnumerable<(string Key, T Value)> rows,
@@ -44,7 +45,7 @@ public sealed partial class LocalKeyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(rows);
-        return await RowBatch<string, TransactWrite>.StoreAllAsync(
+        return await BulkWrite<string, TransactWrite>.StoreAllAsync(
             rows.Select(row =>
             {
                 var put = Format.Put(row.Key, row.Value, ttl);
@@ -130,8 +131,8 @@ public sealed partial class LocalKeyspace<T>
     public async Task<long> CountAsync(LocalKeyRange range, CancellationToken cancellationToken = default)
     {
         long count = 0;
-        await foreach (var page in ReadPagesAsync(KeysOf(range), cancellationToken))
-            count += page.Items.Count;
+        await foreach (var page in ReadPagesAsync(KeysOf(range) with { CountOnly = true }, cancellationToken))
+            count += page.Counted + page.Items.Count;
         return count;
     }
 
@@ -184,18 +185,16 @@ public sealed partial class LocalKeyspace<T>
         return range.Query with { Limit = KeyLimits.MaxScanLimit, KeysOnly = true };
     }
 
-    internal async IAsyncEnumerable<ScanResult> ReadPagesAsync(
-        ScanQuery query,
-        [EnumeratorCancellation] CancellationToken cancellationToken
-    )
-    {
-        do
-        {
-            var page = await ReadPageAsync(query, cancellationToken);
-            yield return page;
-            query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
-        } while (query.ResumeKey is not null);
-    }
+    internal IAsyncEnumerable<ScanResult> ReadPagesAsync(ScanQuery query, CancellationToken cancellationToken) =>
+        ReadAhead.PagesAsync<ScanResult>(
+            before =>
+                ReadPageAsync(
+                    before is null ? query : query with { AsOf = before.ReadTimestamp, ResumeKey = before.ResumeKey },
+                    cancellationToken
+                ),
+            page => page.ResumeKey is null,
+            cancellationToken
+        );
 
     private async Task<ScanResult> ReadPageAsync(ScanQuery query, CancellationToken cancellationToken) =>
         await _node.RunAsync(

@@ -46,7 +46,13 @@ internal sealed class NodeQueries(NodeAccess node, IQueries queries, IIndexes in
         };
     }
 
-    public async Task BuildIndexAsync(string keyspace, string name, byte[] body, CancellationToken cancellationToken)
+    public async Task BuildIndexAsync(
+        string keyspace,
+        string name,
+        byte[] body,
+        BuildReport? report,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         var definition = QueryBinder.BindIndex(name, body);
@@ -63,7 +69,11 @@ internal sealed class NodeQueries(NodeAccess node, IQueries queries, IIndexes in
                         Outcome.NotApplied,
                         cancellationToken
                     )
-                ).IsReady,
+                )
+                    is { IsReady: false } index
+                    ? index.PassedKeys
+                    : null,
+            report,
             node.Time,
             cancellationToken
         );

@@ -27,7 +27,15 @@ internal sealed class CountVerb : KeyspaceVerb
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
         var range = KeyRange.Prefix(ToKey(context, context.Get(_prefix)));
-        var count = await Keyspace(context).CountAsync(range, context.Get(_asOf), cancellationToken);
+        long count;
+        using (var progress = context.Output.Progress())
+            count = await Keyspace(context)
+                .CountAsync(
+                    range,
+                    context.Get(_asOf),
+                    soFar => progress.Show($"{soFar} keys so far"),
+                    cancellationToken
+                );
         Print(context.Output, count);
         return ExitCode.Success;
     }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Core.Bulk;
 
 namespace GrainDb.Cli.Data;
 
@@ -59,11 +60,17 @@ internal sealed class PrefixDeletion
         try
         {
             using var progress = context.Output.Progress();
-            await keyspace.DeleteRangeAsync(
-                range,
-                soFar => progress.Show($"{Keys(deleted = soFar)} deleted"),
-                cancellationToken
-            );
+            long? before = null;
+            await using var rest = new ExpectedKeys(token => keyspace.CountAsync(range, token));
+            await keyspace.DeleteRangeAsync(range, Show, cancellationToken);
+
+            // The count begins after the first step, and so finds the keys that were left then.
+            void Show(long soFar)
+            {
+                deleted = soFar;
+                if (progress.IsDue)
+                    progress.Show($"{Keys(soFar)} deleted", rest.ShareOf(soFar - (before ??= soFar)));
+            }
         }
         catch (Exception exception) when (deleted > 0 && exception is GrainDbException or OperationCanceledException)
         {

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Core.Bulk;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
 
@@ -41,14 +42,19 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
             + (KeysOnly ? "&keysOnly=true" : "")
             + (IsExact ? "&exact=true" : "")
             + (AsOf is null ? "" : $"&asOf={Uri.EscapeDataString(AsOf)}");
-        string? cursor = null;
-        do
+        await foreach (var page in ReadAhead.PagesAsync<ScanPage>(AskAsync, IsLast, cancellationToken))
         {
-            var call = Call.Harmless(HttpMethod.Get, cursor is null ? path : $"{path}&cursor={cursor}");
-            var page = (await connection.SendAsync(call, cancellationToken)).Read(WireJson.Default.ScanPage);
-            (cursor, ReadTimestamp) = (page.Cursor, page.ReadTimestamp);
+            ReadTimestamp = page.ReadTimestamp;
             foreach (var row in page.Items)
                 yield return ToRow(row, KeysOnly);
-        } while (cursor is not null);
+        }
+
+        static bool IsLast(ScanPage page) => page.Cursor is null;
+
+        async Task<ScanPage> AskAsync(ScanPage? before)
+        {
+            var call = Call.Harmless(HttpMethod.Get, before is null ? path : $"{path}&cursor={before.Cursor}");
+            return (await connection.SendAsync(call, cancellationToken)).Read(WireJson.Default.ScanPage);
+        }
     }
 }

@@ -3,6 +3,7 @@ using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Core.Bulk;
 
 namespace GrainDb.Cli.Files;
 
@@ -43,22 +44,22 @@ internal sealed class ExportVerb : KeyspaceVerb
     {
         var path = context.Get(_file) ?? "-";
         var delimiter = ChooseDelimiter(context, Path.GetExtension(path).ToLowerInvariant());
-        var scan = new RowScan(
-            context.Connection,
-            KeyspaceName(context),
-            KeyRange.Prefix(ToKey(context, context.Get(_prefix)))
-        )
+        var range = KeyRange.Prefix(ToKey(context, context.Get(_prefix)));
+        var scan = new RowScan(context.Connection, KeyspaceName(context), range)
         {
             AsOf = context.Get(_asOf),
             IsExact = true,
         };
+        await using var expected = new ExpectedKeys(token =>
+            Keyspace(context).CountAsync(range, context.Get(_asOf), progress: null, token)
+        );
         long exported,
             leased;
         // Opened by name, a redirected output would be replaced, or get the summary among its rows.
         if (path is "-" or "/dev/stdout" or "/dev/fd/1")
         {
             using (var progress = context.Shell.IsOutputTerminal ? null : context.Output.Progress())
-                (_, leased) = await WriteAsync(scan, context.Output, delimiter, progress, cancellationToken);
+                (_, leased) = await WriteAsync(scan, context.Output, delimiter, progress, expected, cancellationToken);
             NoteLeftOut(context.Output, leased);
             return ExitCode.Success;
         }
@@ -72,7 +73,7 @@ internal sealed class ExportVerb : KeyspaceVerb
         using (
             var output = new Output(context.Shell with { Output = file.Stream, IsOutputTerminal = false }, isJson: true)
         )
-            (exported, leased) = await WriteAsync(scan, output, delimiter, progress, cancellationToken);
+            (exported, leased) = await WriteAsync(scan, output, delimiter, progress, expected, cancellationToken);
         file.Complete();
         NoteLeftOut(context.Output, leased);
         context.Output.Result(
@@ -116,6 +117,7 @@ internal sealed class ExportVerb : KeyspaceVerb
         Output output,
         string? delimiter,
         Progress? progress,
+        ExpectedKeys expected,
         CancellationToken cancellationToken
     )
     {
@@ -134,7 +136,8 @@ internal sealed class ExportVerb : KeyspaceVerb
             else
                 csv.Write(row);
             count++;
-            progress?.Show($"{Shown.Count(count, "row")} exported");
+            if (progress is { IsDue: true })
+                progress.Show($"{Shown.Count(count, "row")} exported", expected.ShareOf(count + leased));
         }
 
         return (count, leased);

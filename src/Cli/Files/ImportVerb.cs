@@ -146,7 +146,7 @@ internal sealed class ImportVerb : KeyspaceVerb
 
         if (!isEventual)
             await CheckLeasesAsync(context, file, cancellationToken);
-        using var importer = new Importer(context.Connection.Client, keyspace, isEventual)
+        using var importer = new Importer(context.Connection.Client, keyspace, isEventual, cancellationToken)
         {
             Repeated = repeatsKeys ? new() : null,
         };
@@ -289,7 +289,7 @@ internal sealed class ImportVerb : KeyspaceVerb
                 if (importer.IsFullFor(row))
                 {
                     file.RequireUnchanged();
-                    await importer.FlushAsync(cancellationToken);
+                    await importer.FlushAsync();
                 }
 
                 importer.Add(line, row);
@@ -299,10 +299,11 @@ internal sealed class ImportVerb : KeyspaceVerb
                 );
             }
 
-            await importer.FlushAsync(cancellationToken);
+            await importer.CompleteAsync();
         }
         catch (Exception exception)
         {
+            await importer.SettleAsync();
             output.Note(
                 $"Stopped at line {importer.BatchLine}, with {Shown.Count(importer.Imported, "row")} stored before it. "
                     + (importer.Repeated is null ? "" : "That counts rows which later ones have replaced. ")

@@ -1,14 +1,19 @@
 using GrainDb.Cli.Data;
 using GrainDb.Client;
-using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Bulk;
 
 namespace GrainDb.Cli.Files;
 
 /// <summary>
-/// Stores rows in batches. One batch follows the other, so the last row of a key wins, and after a failure a known part
-/// of the file is stored.
+/// Stores rows in batches. The last row of a key wins, and after a failure a known part of the file is certainly
+/// stored.
 /// </summary>
-internal sealed class Importer(GrainDbClient client, string keyspace, bool isEventual) : IDisposable
+internal sealed class Importer(
+    GrainDbClient client,
+    string keyspace,
+    bool isEventual,
+    CancellationToken cancellationToken
+) : IDisposable
 {
     public const int MaxBatchRows = RowBatch<Key, Row>.MaxRows;
 
@@ -16,13 +21,17 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
 
     private static readonly TimeSpan ShortestTimeToLive = TimeSpan.FromSeconds(1);
 
-    private readonly RowBatch<Key, Row> _batch = new();
+    /// <summary>The first lines of the batches that are not known to be stored, the open one last.</summary>
+    private readonly Queue<long> _firstLines = new();
+    private long _forgottenLines;
+    private long _lastLine = 1;
+    private RowBatch<Key, Row> _batch = new();
 
     /// <summary>Counts anew what the check of the file has counted, because rows can expire between the two.</summary>
     public RepeatedKeys? Repeated { get; init; }
 
     /// <summary>The rows that were written, with those that a later row has replaced.</summary>
-    public long Imported { get; private set; }
+    public long Imported => Batches.Stored;
 
     /// <summary>Rows that were left out because their expiry has passed.</summary>
     public long Expired { get; private set; }
@@ -30,11 +39,14 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
     /// <summary>Rows that were left out because they had a lease. They would stay for ever.</summary>
     public long Leased { get; private set; }
 
-    /// <summary>The first line of the current batch. All rows before it are stored.</summary>
-    public long BatchLine { get; private set; } = 1;
+    /// <summary>All rows before this line are stored.</summary>
+    public long BatchLine => _firstLines.Skip((int)(Batches.StoredBatches - _forgottenLines)).FirstOrDefault(_lastLine);
 
-    /// <summary>Whether rows can be there although a flush was refused. Eventual rows are written one by one.</summary>
+    /// <summary>Whether rows can be there although a batch was refused. Eventual rows are written one by one.</summary>
     public bool MayHaveStored => Imported > 0 || (isEventual && _batch.Count > 1);
+
+    /// <summary>An eventual batch has many requests under way by itself.</summary>
+    private BulkWrite<Key, Row> Batches => field ??= new(isEventual ? ReplaceEachAsync : TransactAsync, isEventual);
 
     public static bool HasExpired(Row row) => row.ExpiresAt <= DateTimeOffset.UtcNow;
 
@@ -46,8 +58,7 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
 
     public void Add(long line, Row row)
     {
-        if (_batch.Count == 0)
-            BatchLine = line;
+        _lastLine = line;
         if (HasExpired(row))
         {
             Expired++;
@@ -60,18 +71,26 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
             return;
         }
 
+        if (_batch.Count == 0)
+            _firstLines.Enqueue(line);
         _batch.Add(row.Key, row, BytesOf(row));
         Repeated?.Add(line, row.Key);
     }
 
-    public async Task FlushAsync(CancellationToken cancellationToken)
+    /// <summary>Begins to store the full batch.</summary>
+    public async Task FlushAsync()
     {
-        if (_batch.Count == 0)
-            return;
-        await (isEventual ? ReplaceEachAsync(cancellationToken) : TransactAsync(cancellationToken));
-        Imported += _batch.Count;
-        _batch.Clear();
+        await Batches.SendAsync(_batch);
+        _batch = new();
+        for (; _forgottenLines < Batches.StoredBatches; _forgottenLines++)
+            _firstLines.Dequeue();
     }
+
+    /// <summary>Stores the rest, and waits for all batches.</summary>
+    public Task CompleteAsync() => Batches.SendLastAsync(_batch);
+
+    /// <inheritdoc cref="BulkWrite{TKey, TRow}.SettleAsync"/>
+    public Task SettleAsync() => Batches.SettleAsync();
 
     public void Dispose() => Repeated?.Dispose();
 
@@ -81,17 +100,17 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
     private static TimeSpan? TimeToLive(Row row) =>
         (row.ExpiresAt - DateTimeOffset.UtcNow) is var left && left < ShortestTimeToLive ? ShortestTimeToLive : left;
 
-    private Task<TransactionResult> TransactAsync(CancellationToken cancellationToken)
+    private Task TransactAsync(IReadOnlyDictionary<Key, Row> rows)
     {
         var (request, strong) = (new TransactionRequest(), client.Keyspace(keyspace));
-        foreach (var row in _batch.Rows.Values)
+        foreach (var row in rows.Values)
             request.Put(strong, row.Key, row.Value!.Value, TimeToLive(row));
         return client.TransactAsync(request, cancellationToken);
     }
 
-    private Task ReplaceEachAsync(CancellationToken cancellationToken) =>
+    private Task ReplaceEachAsync(IReadOnlyDictionary<Key, Row> rows) =>
         Parallel.ForEachAsync(
-            _batch.Rows.Values,
+            rows.Values,
             new ParallelOptions
             {
                 MaxDegreeOfParallelism = ParallelEventualWrites,

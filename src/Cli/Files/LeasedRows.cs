@@ -4,7 +4,7 @@ using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
-using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Core.Bulk;
 using GrainDb.Client.Http;
 
 namespace GrainDb.Cli.Files;

@@ -57,7 +57,15 @@ internal sealed class CreateIndexVerb : KeyspaceVerb
         var (name, keyspace) = (context.Get(_name), Keyspace(context));
         var keys = new QueryText(ToKey(context, context.Get(_prefix)).Bytes, context.Get(_suffix) ?? "");
         var fields = context.Get(_fields)!.Select(each => QueryArguments.ReadField(_fields.Name, each));
-        await keyspace.BuildIndexAsync(name, keys.ToIndex(fields), cancellationToken);
+        using (var progress = context.Output.Progress())
+        {
+            // A count knows no suffix, so it would not tell how many keys the build has to pass.
+            var report = keyspace.ReportTo(progress.IsShown && keys.Suffix is "" ? Show : null, new(keys.Prefix));
+            await keyspace.BuildIndexAsync(name, keys.ToIndex(fields), report, cancellationToken);
+
+            void Show(double share) => progress.Show($"building {name}", share);
+        }
+
         context.Output.Result(
             await context.Connection.GetAsync(keyspace.IndexPath(name), cancellationToken),
             $"Index {name} is ready."

@@ -47,7 +47,7 @@ internal sealed record QueryPage(
 internal sealed record GroupDocument(JsonElement Value, long Count, decimal Sum, long Skipped);
 
 /// <summary>An index.</summary>
-internal sealed record IndexDocument(string State);
+internal sealed record IndexDocument(string State, long PassedKeys = 0);
 
 /// <summary>The keys that one request counted.</summary>
 internal sealed record CountPage(long Count, string? Cursor);

@@ -153,7 +153,7 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
     }
 
     public Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken) =>
-        CallAsync(() => client.Keyspace(keyspace).BuildIndexAsync(name, definition, cancellationToken));
+        CallAsync(() => client.Keyspace(keyspace).BuildIndexAsync(name, definition, report: null, cancellationToken));
 
     public Task DeleteIndexAsync(string keyspace, string name, CancellationToken cancellationToken) =>
         CallAsync(() => client.Keyspace(keyspace).DeleteIndexAsync(name, cancellationToken));

@@ -241,7 +241,7 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
 
     public Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken) =>
         ChangeAsync(
-            () => Node.Queries.BuildIndexAsync(keyspace, name, definition, cancellationToken),
+            () => Node.Queries.BuildIndexAsync(keyspace, name, definition, report: null, cancellationToken),
             cancellationToken
         );
 

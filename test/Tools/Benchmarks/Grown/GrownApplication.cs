@@ -72,9 +72,7 @@ internal sealed class GrownApplication(string side, string connection, GrownOrde
         (number % 20) switch
         {
             0 => ("query", QueryAsync),
-            3 or 8 or 13 or 18 => ("put", () =>
-                _bank.PutAsync(GrownOrders.Table, orders.AnyMoved())
-            ),
+            3 or 8 or 13 or 18 => ("put", () => _bank.PutAsync(GrownOrders.Table, orders.AnyMoved())),
             _ => ("get", GetAsync),
         };
 

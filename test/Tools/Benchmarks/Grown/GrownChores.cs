@@ -16,7 +16,9 @@ internal sealed class GrownChores(GrownOrders orders)
     /// <summary>Keys a second. At this rate, all expiring keys are written before they expire.</summary>
     private const int SlowestLoad = 8_000;
 
-    /// <summary>Starts when the client is connected, because the start of a program takes longer than some chores.</summary>
+    /// <summary>
+    /// Starts when the client is connected, because the start of a program takes longer than some chores.
+    /// </summary>
     private readonly Stopwatch _clock = new();
 
     /// <summary>Prints the chore's result, or why it failed.</summary>

@@ -4,8 +4,8 @@ namespace GrainDb.Benchmarks.Grown;
 
 /// <summary>
 /// The rows of a grown database. Chores change the first fifth, the old orders. The application's puts give the orders
-/// of the second fifth to other customers, and its queries ask for the rest. Each customer has 20 orders that are spread
-/// over one of these parts, so the application knows every answer during any chore. The customers of the parts
+/// of the second fifth to other customers, and its queries ask for the rest. Each customer has 20 orders that are
+/// spread over one of these parts, so the application knows every answer during any chore. The customers of the parts
 /// alternate, so a chore changes entries all over the index.
 /// </summary>
 /// <param name="Rows">A multiple of 100.</param>
