@@ -33,4 +33,30 @@ public static class GeneratedFile
     /// <summary>The same for a text that is given as lines.</summary>
     public static void Check(string path, IEnumerable<string> lines) =>
         Check(path, string.Concat(lines.Select(line => line + "\n")));
+
+    /// <summary>The same for the first table below a heading of a page that people write.</summary>
+    public static void CheckTable(string path, string heading, string[] columns, IEnumerable<string[]> rows)
+    {
+        var lines = File.ReadAllLines(Path.Combine(Repository.Root, path));
+        var section = Array.IndexOf(lines, $"## {heading}");
+        var first = section < 0 ? -1 : Array.FindIndex(lines, section, IsRow);
+        if (first < 0)
+            throw new InvalidOperationException($"{path} has no table below the heading '{heading}'.");
+
+        Check(
+            path,
+            [
+                .. lines[..first],
+                RowOf(columns),
+                string.Concat(columns.Select(_ => "|---")) + "|",
+                .. rows.Select(RowOf),
+                .. lines.Skip(first).SkipWhile(IsRow),
+            ]
+        );
+
+        static bool IsRow(string line) => line.StartsWith('|');
+
+        static string RowOf(string[] cells) =>
+            string.Concat(cells.Select(cell => cell.Length == 0 ? "| " : $"| {cell} ")) + "|";
+    }
 }

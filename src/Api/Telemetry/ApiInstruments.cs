@@ -31,7 +31,8 @@ internal sealed class ApiInstruments : IDisposable
         _duration = _meter.CreateHistogram(
             DurationName,
             unit: "s",
-            description: "Time that an operation took at the API.",
+            description: "How long requests take, by `operation` and by the `code` of their result. The "
+                + "count with the code `overloaded` has the refusals for overload.",
             tags: null,
             advice: new InstrumentAdvice<double>
             {

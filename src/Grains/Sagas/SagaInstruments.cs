@@ -66,14 +66,15 @@ internal static class SagaInstruments
     public static readonly Histogram<double> StepDuration = ProcessMeter.Meter.CreateHistogram<double>(
         "graindb.saga.step.duration",
         "s",
-        "Duration of one attempt of a step or its compensation, by service, action and result.",
+        "Duration of one attempt of a step or its compensation, by service, action and result: `completed`, "
+            + "`rejected`, `transient`, `unknown` or `bug`.",
         advice: new() { HistogramBucketBoundaries = [0.001, 0.0025, .. UpToAnHour] }
     );
 
     public static readonly Counter<long> Lost = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.saga.appends.lost",
         "{append}",
-        "Appends to a saga's log that lost a race with another activation or whose outcome is unknown."
+        "How often a saga's log had to be read again, because a write to it was lost or had an unknown outcome."
     );
 
     public static void Appended(SagaEffect.Append append)

@@ -37,6 +37,12 @@ public abstract class Setting(string key, SettingScope scope)
     /// <summary>Text of the option in <c>--help</c>.</summary>
     public string Help { get; init; } = "";
 
+    /// <summary>
+    /// Its cell in <c>docs/operations/settings.md</c>, as Markdown with links relative to that page. The bounds of a
+    /// whole number come from its parser, so they are not repeated here.
+    /// </summary>
+    public required string Meaning { get; init; }
+
     /// <summary>The default as text; empty for no value. Null if the setting is required in its mode.</summary>
     public string? Default { get; init; }
 

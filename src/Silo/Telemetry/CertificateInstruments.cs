@@ -20,7 +20,8 @@ internal sealed class CertificateInstruments : IDisposable
                         new KeyValuePair<string, object?>("use", each.Use)
                     )),
             "s",
-            "Unix time at which a certificate expires, by its use."
+            "Unix time at which a certificate expires, by `use`: `https`, and `node` and `authority` if the "
+                + "cluster issues its own."
         );
 
     public void Dispose() => _meter.Dispose();

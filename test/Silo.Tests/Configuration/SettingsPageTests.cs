@@ -1,68 +1,69 @@
-using System.Runtime.CompilerServices;
 using GrainDb.Silo.Configuration;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
 
-/// <summary>
-/// The page for operators has every setting, with the option and the default that it is declared with, and no other.
-/// </summary>
+/// <summary>The tables of the page for operators are generated from <see cref="Settings"/>.</summary>
 public sealed class SettingsPageTests
 {
-    private const string NoCell = "";
-
-    /// <summary>Key to option and default, out of the tables whose first column is <c>key</c>.</summary>
-    private static readonly Dictionary<string, (string Option, string Default)> Page = ReadPage();
-
-    public static TheoryData<string> Keys => [.. Settings.All.Select(setting => setting.Key)];
-
-    [Theory]
-    [MemberData(nameof(Keys))]
-    public void A_setting_is_described_as_it_is_declared(string key)
-    {
-        var setting = Settings.All.Single(setting => setting.Key == key);
-        Assert.True(Page.TryGetValue(key, out var row), $"settings.md does not list {key}");
-        Assert.Equal(setting.Option ?? NoCell, row.Option);
-        Assert.Equal(DefaultOf(setting), row.Default);
-    }
+    /// <summary>These have a table of their own, because few operators need them.</summary>
+    private static readonly Setting[] OfDiskAndNetwork =
+    [
+        Settings.RetainedLogMegabytes,
+        Settings.SnapshotMegabytesPerSecond,
+        Settings.CheckpointMegabytesPerSecond,
+        Settings.MemoryMegabytes,
+        Settings.BackupMegabytesPerSecond,
+        Settings.MaxRangeMegabytes,
+        Settings.SplitAboveCores,
+    ];
 
     [Fact]
-    public void Nothing_else_is_described() =>
-        Assert.Empty(Page.Keys.Except(Settings.All.Select(setting => setting.Key)));
+    public void The_page_has_every_setting_as_it_is_declared()
+    {
+        foreach (var table in Settings.All.GroupBy(HeadingOf, StringComparer.Ordinal))
+        {
+            GeneratedFile.CheckTable(
+                "docs/operations/settings.md",
+                table.Key,
+                ["key", "option", "default", "values and meaning"],
+                table.Select(CellsOf)
+            );
+        }
+    }
+
+    private static string HeadingOf(Setting setting) =>
+        setting.Scope switch
+        {
+            SettingScope.Embedded => "One process for the whole cluster",
+            SettingScope.Node => "One node per process",
+            _ when OfDiskAndNetwork.Contains(setting) => "Disk and network use",
+            _ => "For every server",
+        };
+
+    private static string[] CellsOf(Setting setting) =>
+        [
+            $"`{setting.Key}`",
+            setting.Option is { } option ? $"`{option}`" : "",
+            DefaultOf(setting),
+            setting is Setting<int> ? $"{BoundsOf(setting)}. {setting.Meaning}" : setting.Meaning,
+        ];
 
     /// <summary>Without <c>--node</c> there is no node to name.</summary>
     private static string DefaultOf(Setting setting) =>
         setting.Default switch
         {
-            null => setting == Settings.Node ? NoCell : "required",
+            null => setting == Settings.Node ? "" : "required",
             "" => "none",
-            var text => text + (setting.DefaultOfNode is { } other ? $"; with --node {other}" : ""),
+            var text => $"`{text}`" + (setting.DefaultOfNode is { } other ? $"; with `--node` `{other}`" : ""),
         };
 
-    private static Dictionary<string, (string Option, string Default)> ReadPage([CallerFilePath] string test = "")
+    /// <summary>The parser of a whole number names its bounds when it refuses a text.</summary>
+    private static string BoundsOf(Setting setting)
     {
-        var page = new Dictionary<string, (string, string)>();
-        string[] columns = [];
-        foreach (
-            var line in File.ReadLines(
-                Path.Combine(Path.GetDirectoryName(test)!, "../../../docs/operations/settings.md")
-            )
-        )
-        {
-            string[] cells = line.StartsWith('|')
-                ? [.. line.Replace("`", "", StringComparison.Ordinal).Trim('|').Split('|').Select(cell => cell.Trim())]
-                : [];
-            if (cells.Length == 0 || columns.Length == 0)
-                columns = cells;
-            else if (columns[0] == "key" && !cells[0].StartsWith("---", StringComparison.Ordinal))
-                Array.ForEach(cells[0].Split(", "), key =>
-                    page.Add(key, (CellOf("option", cells), CellOf("default", cells)))
-                );
-        }
-
-        return page;
-
-        string CellOf(string column, string[] cells) =>
-            Array.IndexOf(columns, column) is >= 0 and var index ? cells[index] : NoCell;
+        const string Refusal = "must be a whole number from ";
+        var refusal = Assert.Throws<FormatException>(() => setting.Parse(new SettingText { Value = "many" })).Message;
+        Assert.StartsWith(Refusal, refusal, StringComparison.Ordinal);
+        return refusal[Refusal.Length..];
     }
 }

@@ -139,7 +139,7 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
             : exported.Contains(name) || exported.Contains($"{name}_bucket");
 
     /// <summary>A counter appears with its first value. Most count what a test does not let happen.</summary>
-    private static void RecordEach()
+    internal static void RecordEach()
     {
         var instruments = AppDomain
             .CurrentDomain.GetAssemblies()

@@ -21,7 +21,7 @@ internal abstract class BackgroundLoop(TimeProvider time, ILogger logger) : IDis
     private static readonly Counter<long> Failures = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.loop.failures",
         "{round}",
-        "Rounds of a node's background loops that ended with an exception."
+        "Rounds of a node's background tasks that ended with an exception, by `loop`."
     );
 
     private readonly CancellationTokenSource _stopping = new();

@@ -43,30 +43,35 @@ internal sealed class RunFlushes(
     protected override Meter CreateMeter()
     {
         var meter = ProcessMeter.OfNode(node.Name);
-        meter.CreateObservableGauge("graindb.cache.used", () => runs.Cache.Bytes, "By", "Memory of the block cache.");
+        meter.CreateObservableGauge(
+            "graindb.cache.used",
+            () => runs.Cache.Bytes,
+            "By",
+            "Memory of the cache for runs."
+        );
         meter.CreateObservableCounter(
             "graindb.cache.hits",
             () => runs.Cache.Hits,
             "{block}",
-            "Blocks of versions that requests found in the cache."
+            "Blocks of runs that requests found in the cache."
         );
         meter.CreateObservableCounter(
             "graindb.cache.misses",
             () => runs.Cache.Misses,
             "{block}",
-            "Blocks that requests read from runs."
+            "Blocks of runs that requests had to read from disk."
         );
         meter.CreateObservableGauge(
             "graindb.runs.stored",
             () => runs.StoredBytes,
             "By",
-            "The runs of the replicas that are open."
+            "Size of the runs of the replicas in memory."
         );
         meter.CreateObservableCounter(
             "graindb.runs.written",
             () => runs.WrittenBytes,
             "By",
-            "Written to runs by flushes, merges, splits and snapshots."
+            "Bytes that flushes, merges, splits and snapshots have written to runs."
         );
         meter.CreateObservableGauge(
             "graindb.runs.waiting_merges",
@@ -78,7 +83,8 @@ internal sealed class RunFlushes(
             "graindb.lane.waiting",
             () => runs.Lane?.Waiting ?? 0,
             "{slice}",
-            "Scans and other long work of this process that wait for their turn."
+            "Scans and other long work of this process that wait for their turn. A long queue slows those "
+                + "down, but no get, write or short query."
         );
         meter.CreateObservableGauge(
             "graindb.runs.damaged",

@@ -12,13 +12,15 @@ internal static class ReplicationInstruments
     public static readonly Counter<long> SnapshotBytesSent = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.snapshot.sent",
         "By",
-        "Bytes of snapshots sent to replicas that lacked more than the log holds."
+        "Bytes that leaders have sent as snapshots, which are whole copies of a range."
     );
 
     /// <summary>Replicas whose log and state a snapshot took the place of.</summary>
     public static readonly Counter<long> SnapshotsInstalled = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.snapshot.installed",
         "{snapshot}",
-        "Snapshots that took the place of a replica's log and state."
+        "Replicas that needed a snapshot, because their leader's log no longer had the records that they lacked. "
+            + "If this rises all the time, nodes are away for longer than 30 s, or fall further behind than "
+            + "RetainedLogMegabytes."
     );
 }

@@ -10,7 +10,7 @@ internal static class RangeInstruments
     public static readonly Histogram<long> BatchSize = ProcessMeter.Meter.CreateHistogram<long>(
         "graindb.wal.batch.size",
         "{record}",
-        "Records made durable by one fsync.",
+        "Records of the write-ahead logs that one fsync has made durable.",
         advice: new() { HistogramBucketBoundaries = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024] }
     );
 
@@ -32,20 +32,22 @@ internal static class RangeInstruments
     public static readonly Counter<long> RefusedKeys = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.idempotency.refused",
         "{request}",
-        "Requests refused because there was no room for their idempotency key."
+        "Requests that got 429 because there was no room for their idempotency key."
     );
 
     /// <summary>Counted by every replica.</summary>
     public static readonly Counter<long> DroppedAnswers = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.idempotency.dropped",
         "{answer}",
-        "Stored answers dropped for lack of room while their idempotency key was guaranteed."
+        "Stored answers that were dropped to save memory, while their idempotency key is still recognized. Each "
+            + "replica counts its own."
     );
 
     /// <summary>Counted by every replica.</summary>
     public static readonly Counter<long> ForgottenKeys = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.idempotency.forgotten",
         "{key}",
-        "Idempotency keys that got no guarantee, as during an upgrade, and were forgotten for lack of room."
+        "Idempotency keys that had no guarantee, and were forgotten for lack of memory. Each replica counts its "
+            + "own. If this rises, a repeated request can take effect twice."
     );
 }

@@ -11,7 +11,7 @@ internal static class TransactionInstruments
     public static readonly Histogram<double> Duration = ProcessMeter.Meter.CreateHistogram<double>(
         "graindb.txn.duration",
         "s",
-        "Time from the request to commit to its answer.",
+        "Time from the request to commit to its answer, by `outcome`.",
         advice: new()
         {
             HistogramBucketBoundaries =
@@ -38,19 +38,20 @@ internal static class TransactionInstruments
     public static readonly Counter<long> Conflicts = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.txn.conflicts",
         "{transaction}",
-        "Transactions that were answered with a conflict, by what they met."
+        "Transactions that were answered with a conflict, by `reason`."
     );
 
     public static readonly Counter<long> Claims = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.txn.claims",
         "{claim}",
-        "Claims that transactions of this node have made, by keyspace and by how they ended."
+        "Places in the queue for a busy key that this node's transactions have taken, by `keyspace`, and by how "
+            + "they ended in `end`."
     );
 
     public static readonly Histogram<double> ClaimWait = ProcessMeter.Meter.CreateHistogram<double>(
         "graindb.txn.claim_wait",
         "s",
-        "Time for which a claim waited for others. One that found its keys free is not counted.",
+        "How long a claim waited, by `keyspace`. Claims that found their keys free are not counted.",
         advice: new() { HistogramBucketBoundaries = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2] }
     );
 

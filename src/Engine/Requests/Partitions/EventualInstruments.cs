@@ -22,43 +22,45 @@ internal sealed class EventualInstruments(INodes nodes, EventualHost host, NodeH
     private static readonly Counter<long> VoidHints = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.eventual.hints.void",
         "{hint}",
-        "Hints that nobody takes any more, because everything older has been compared since."
+        "Hints that were no longer needed, because their replica has been compared with the others since."
     );
 
     private static readonly Counter<long> StoredHints = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.eventual.hints.stored",
         "{hint}",
-        "Hints that were taken in, durably."
+        "Hints that were stored on disk."
     );
 
     private static readonly Counter<long> RefusedHints = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.eventual.hints.refused",
         "{hint}",
-        "Hints that were refused, for a quota, their age or the disk."
+        "Hints that were refused, because their space was full, they were too old, or the node could not "
+            + "write them."
     );
 
     private static readonly Counter<long> Comparisons = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.eventual.repair.comparisons",
         "{comparison}",
-        "Comparisons of a replica with all others that this node began; tag complete."
+        "Comparisons of a replica with all others that this node began, by whether they were `complete`."
     );
 
     private static readonly Counter<long> RepairedKeys = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.eventual.repair.keys",
         "{key}",
-        "States that comparisons moved; tag direction."
+        "Keys that comparisons of replicas have copied, by `direction`."
     );
 
     private static readonly Counter<long> RepairBytes = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.eventual.repair.bytes",
         "By",
-        "Bytes that comparisons moved; tag kind: tree or states."
+        "Bytes that comparisons of replicas have sent, by `kind`: `tree` for hashes, and `states` for keys."
     );
 
     private static readonly Counter<long> ForgottenKeys = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.eventual.tombstones.forgotten",
         "{key}",
-        "Deleted keys that rounds led by this node had forgotten, on all replicas together."
+        "Deleted or expired keys that were removed for good, on all replicas together, in rounds that "
+            + "this node has led."
     );
 
     /// <summary>A hint came to a node.</summary>
@@ -107,13 +109,13 @@ internal sealed class EventualInstruments(INodes nodes, EventualHost host, NodeH
             "graindb.eventual.bytes",
             () => Sum(figures => figures.Bytes),
             "By",
-            "Keys and states of eventual replicas in memory."
+            "Bytes of the keys and values of eventual replicas in memory."
         );
         meter.CreateObservableGauge(
             "graindb.eventual.siblings",
             () => Sum(figures => figures.Conflicted),
             "{key}",
-            "Keys with more than one sibling, on replicas in memory."
+            "Keys that have several values from concurrent writes, on replicas in memory."
         );
         meter.CreateObservableGauge(
             "graindb.eventual.tombstones",
@@ -137,7 +139,8 @@ internal sealed class EventualInstruments(INodes nodes, EventualHost host, NodeH
             "graindb.eventual.agreement.age",
             () => host.OldestAgreement().TotalSeconds,
             "s",
-            "Time since the replica in memory that waits longest last agreed with all others."
+            "The longest time for which an eventual replica in memory has not agreed with all other replicas "
+                + "of its partition."
         );
         return meter;
     }

@@ -72,7 +72,8 @@ internal sealed partial class IndexSupervisor(IndexContext context, LocalRanges 
             "graindb.index.lag",
             () => Lags.Select(lag => Of(lag.Keyspace, lag.Name, lag.LagMs / 1000.0)),
             "s",
-            "How far an index is behind the present, at the node that keeps it."
+            "How far an `index` of a `keyspace` is behind. Only the node that keeps the index reports it. Up "
+                + "to a second is usual."
         );
         meter.Add(
             "graindb.index.building",

@@ -20,7 +20,7 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
     private static readonly Counter<long> Examined = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.query.examined",
         "{value}",
-        "Values that queries have read, by an index or by a scan."
+        "Values that queries have read. The label `by` says whether through an `index` or by a `scan`."
     );
 
     public static Failure IndexGone =>

@@ -22,18 +22,21 @@ internal sealed class BackupInstruments(NodeOptions node, CatalogCache catalog, 
             "graindb.backup.last_success",
             LastSuccess,
             "s",
-            "Unix time at which the last backup of the cluster succeeded; 0 before the first."
+            "Unix time at which the last backup of the cluster succeeded. Before the first it is 0 with "
+                + "--backups or a schedule in the cluster, and otherwise absent."
         );
         meter.CreateObservableGauge(
             "graindb.backup.failures",
             Failures,
             "{backup}",
-            "Backups that failed since the last success."
+            "Backups of the cluster that failed or were cancelled since the last success. It counts up to "
+                + "21. A request that is refused does not count."
         );
         meter.CreateObservableGauge(
             "graindb.backup.last_failure",
             LastFailure,
-            description: "1 for the cause for which the last backup failed, and 0 for the others."
+            description: "1 for the `cause` for which the last backup failed: `store`, `keyspace`, "
+                + "`node`, `cancelled` or `other`."
         );
         meter.CreateObservableGauge(
             "graindb.backup.interval",
@@ -45,12 +48,14 @@ internal sealed class BackupInstruments(NodeOptions node, CatalogCache catalog, 
             "graindb.backup.restorable_from",
             RestorableFrom,
             "s",
-            "Unix time of the oldest moment that the scheduled backups restore."
+            "Unix time of the oldest moment that the scheduled backups restore. It is absent if there is none."
         );
         meter.CreateObservableGauge(
             "graindb.backup.at_risk",
             AtRisk,
-            description: "1 for each reason for which backups that have succeeded are lost or in danger, and else 0."
+            description: "1 for each `reason` that holds: `missing` for a day after backups have "
+                + "vanished from the store, `shorter_keep` while a shorter BackupKeep waits, and "
+                + "`second_writer` while a copy of the cluster saves into the same store."
         );
     }
 

@@ -29,7 +29,7 @@ internal sealed class MemoryWatch(NodeOptions node, MemoryGuard memory, TimeProv
     private static readonly Counter<long> Swallowed = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.memory.swallowed_failures",
         "{allocation}",
-        "Allocations that failed where neither a caller nor the log could be told at once."
+        "Allocations that failed in the background, where no caller could get an error. Log 1142 reports them."
     );
 
     private long? _loggedAt;
@@ -59,7 +59,7 @@ internal sealed class MemoryWatch(NodeOptions node, MemoryGuard memory, TimeProv
                         new KeyValuePair<string, object?>("part", part.ToString().ToLowerInvariant())
                     )),
             "By",
-            "Memory that counts against the node's budget."
+            "Memory that counts against the node's budget, by `part`."
         );
         meter.CreateObservableGauge(
             "graindb.memory.budget",

@@ -41,44 +41,49 @@ internal sealed class NodeInstruments(
             "graindb.replica.lag",
             LargestLag,
             "{record}",
-            "The largest number of records that a voter of a range led here still lacks."
+            "How many log records the slowest replica lacks, among the ranges that this node leads. Readers "
+                + "are left out."
         );
         meter.Add(
             "graindb.range.hot_key",
             HotKeys,
             "1",
-            "Part of the requests of a range led here that one key has, where it is most of them. "
-                + "GET /v1/ranges/{id} names the key, unless they are scans from the start."
+            "The fraction of a range's requests that go to one key, if that is most of them. GET "
+                + "/v1/ranges/{id} names the key, unless the requests are scans from the range's start."
         );
         meter.CreateObservableGauge(
             "graindb.mvcc.allocated",
             () => host.Open.Sum(slot => slot.Replica?.GetFigures().AllocatedBytes ?? 0),
             "By",
-            "Memory of the version chains and idempotency records."
+            "Memory for the versions of keys and for idempotency keys, in strong keyspaces."
         );
         meter.CreateObservableGauge(
             "graindb.gc.threshold.age",
             () => OldestThresholdAge().TotalSeconds,
             "s",
-            "Age of the oldest GC threshold of a range in memory that has one."
+            "Age of the oldest versions that ranges in memory keep. It is about the longest retention of a "
+                + "keyspace, and an open change feed may add 15 minutes."
         );
         meter.CreateObservableGauge(
             "graindb.txn.undecided",
             () => host.Open.Sum(slot => slot.Leader?.Decisions.Undecided ?? 0),
             "{transaction}",
-            "Prepared transactions without a decision in ranges led here. A transaction counts once for each range."
+            "Prepared transactions that wait for their outcome in ranges that this node leads. A transaction "
+                + "counts once for each range."
         );
         meter.CreateObservableGauge(
             "graindb.txn.unsettled",
             () => host.Open.Sum(slot => slot.Leader?.Decisions.Unsettled ?? 0),
             "{transaction}",
-            "Commits decided by ranges led here that other ranges have not all confirmed."
+            "Commits that ranges of this node have decided, and that the other ranges of their transactions "
+                + "have not all confirmed."
         );
         meter.CreateObservableGauge(
             "graindb.idempotency.size",
             () => FullestIdempotency().Bytes,
             "By",
-            "Memory of the idempotency records of the replica in memory that has most."
+            "Memory of the idempotency keys of the fullest replica on this node. Near IdempotencyMegabytes, "
+                + "requests with new idempotency keys get 429."
         );
         meter.CreateObservableGauge(
             "graindb.idempotency.age",
@@ -87,7 +92,8 @@ internal sealed class NodeInstruments(
                     ? (clock.Last.ToTime() - oldest.ToTime()).TotalSeconds
                     : 0,
             "s",
-            "Age of the oldest idempotency record of that replica."
+            "Age of the oldest idempotency key of the fullest replica on this node, and so how far back it "
+                + "recognizes a repeated request."
         );
         meter.CreateObservableGauge(
             "graindb.watch.streams",
@@ -99,7 +105,7 @@ internal sealed class NodeInstruments(
             "graindb.range.watchers",
             () => host.Open.Sum(slot => slot.Leader?.Changes.Watchers ?? 0),
             "{call}",
-            "Calls that wait for a change in a range led here."
+            "Calls that wait for changes in ranges that this node leads."
         );
         meter.CreateObservableCounter(
             "graindb.clock.refused",
@@ -115,7 +121,7 @@ internal sealed class NodeInstruments(
                     new KeyValuePair<string, object?>("peer", offset.Node)
                 )),
             "s",
-            "How far the wall clock of each node is ahead of the median of all, as this node measured it."
+            "How far the wall clock of the node in `peer` is ahead of the median of all, as this node measured it."
         );
         meter.CreateObservableGauge(
             "graindb.clock.lead",

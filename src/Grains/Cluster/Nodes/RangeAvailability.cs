@@ -53,24 +53,33 @@ internal sealed class RangeAvailability(NodeOptions node, ReplicaHost host, Cata
 
     protected override void Observe(LivingGauges meter)
     {
-        meter.Add("graindb.node.down", NodesDown, "{node}", "1 if that member is down as this node sees it, else 0.");
+        meter.Add(
+            "graindb.node.down",
+            NodesDown,
+            "{node}",
+            "1 if the node in `peer` is down, or this node cannot reach it."
+        );
         meter.CreateObservableGauge(
             "graindb.range.degraded",
             () => Degraded,
             "{range}",
-            "Ranges of the whole cluster that have a majority, but too few replicas on live nodes."
+            "Ranges that have a majority, but have a replica on a node that is down, or have not got their "
+                + "three replicas yet. Every node counts the whole cluster, so take the maximum. Replicas that are "
+                + "broken or behind on a running node do not count."
         );
         meter.CreateObservableGauge(
             "graindb.range.without_leader",
             () => WithoutLeader,
             "{range}",
-            "Ranges with a replica in memory here that have no leader, or one that no quorum follows."
+            "Ranges in memory on this node that have no leader, or one that no majority follows. A second or "
+                + "two after a crash is normal."
         );
         meter.CreateObservableGauge(
             "graindb.range.without_quorum",
             () => WithoutQuorum,
             "{range}",
-            "Ranges of the whole cluster that have no majority of replicas on live nodes, as this node sees it."
+            "Ranges that have no majority of their replicas on running nodes. Every node counts the whole "
+                + "cluster, so take the maximum."
         );
     }
 

@@ -40,25 +40,28 @@ internal sealed class RegionInstruments(
             "graindb.region.reachable",
             Reachable,
             "{region}",
-            "1 if a node of the region is up as this node sees it, else 0."
+            "1 if a node of the region in `peer_region` is up, as this node sees it."
         );
         meter.CreateObservableGauge(
             "graindb.reader.lag",
             Ages,
             "s",
-            "Age of the oldest state among the readers on this node, by home. Infinite while one has no state."
+            "How far the slowest reader on this node is behind, by `home`. About half a second is normal. It "
+                + "is infinite while a reader has not received its first copy."
         );
         meter.CreateObservableGauge(
             "graindb.reader.lag_records",
             Records,
             "{record}",
-            "Committed records of ranges led here that their readers lack, by home and region of the reader."
+            "Committed log records that readers still lack, by `home` and `peer_region`. Each node counts "
+                + "the ranges that it leads."
         );
         meter.CreateObservableGauge(
             "graindb.reader.missing",
             Missing,
             "{range}",
-            "Ranges led here without a complete copy in a region where their rule names a reader, by home and region."
+            "Ranges that should have a reader in a region, and have no complete one, by `home` and "
+                + "`peer_region`. Each node counts the ranges that it leads."
         );
     }
 

@@ -257,13 +257,13 @@ internal static class BalancerInstruments
     public static readonly Counter<long> Moved = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.balancer.moved",
         "By",
-        "Bytes that completed operations have sent to new replicas."
+        "Bytes that finished moves of ranges have sent to new replicas."
     );
 
     public static readonly Counter<long> Forecast = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.balancer.forecast",
         "By",
-        "Bytes that completed operations were expected to send."
+        "Bytes that the plans of finished moves of ranges had expected to send."
     );
 }
 
