@@ -54,7 +54,9 @@ public sealed class ChangedStateTests(Hosts hosts)
         Assert.Throws<Newtonsoft.Json.JsonSerializationException>(() => Format.Decode<Old>(moved));
     }
 
-    /// <summary>Stores a state, and reads it as a release would in which its class is <typeparamref name="T"/>.</summary>
+    /// <summary>
+    /// Stores a state, and reads it as a release would in which its class is <typeparamref name="T"/>.
+    /// </summary>
     private T ReadAs<T>(object state) =>
         Format.Decode<T>(
             Format.Encode(state).Text.Replace(state.GetType().FullName!, typeof(T).FullName, StringComparison.Ordinal)

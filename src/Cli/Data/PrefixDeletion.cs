@@ -60,16 +60,19 @@ internal sealed class PrefixDeletion
         try
         {
             using var progress = context.Output.Progress();
-            long? before = null;
-            await using var rest = new ExpectedKeys(token => keyspace.CountAsync(range, token));
+
+            // The count finds only the keys that are left when it begins.
+            await using var expected = new ExpectedKeys(
+                async token => deleted + await keyspace.CountAsync(range, token),
+                TimeProvider.System
+            );
             await keyspace.DeleteRangeAsync(range, Show, cancellationToken);
 
-            // The count begins after the first step, and so finds the keys that were left then.
             void Show(long soFar)
             {
                 deleted = soFar;
                 if (progress.IsDue)
-                    progress.Show($"{Keys(soFar)} deleted", rest.ShareOf(soFar - (before ??= soFar)));
+                    progress.Show($"{Keys(soFar)} deleted", expected.ShareOf(soFar));
             }
         }
         catch (Exception exception) when (deleted > 0 && exception is GrainDbException or OperationCanceledException)

@@ -50,8 +50,9 @@ internal sealed class ExportVerb : KeyspaceVerb
             AsOf = context.Get(_asOf),
             IsExact = true,
         };
-        await using var expected = new ExpectedKeys(token =>
-            Keyspace(context).CountAsync(range, context.Get(_asOf), progress: null, token)
+        await using var expected = new ExpectedKeys(
+            token => Keyspace(context).CountAsync(range, context.Get(_asOf), progress: null, token),
+            TimeProvider.System
         );
         long exported,
             leased;

@@ -307,7 +307,7 @@ internal sealed class ImportVerb : KeyspaceVerb
             output.Note(
                 $"Stopped at line {importer.BatchLine}, with {Shown.Count(importer.Imported, "row")} stored before it. "
                     + (importer.Repeated is null ? "" : "That counts rows which later ones have replaced. ")
-                    + "You can import the file again."
+                    + "Some later rows may be stored too. You can import the file again."
             );
             if (exception is GrainDbException { Outcome: Outcome.NotApplied } refused && importer.MayHaveStored)
                 throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown }, refused);

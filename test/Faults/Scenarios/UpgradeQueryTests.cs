@@ -41,11 +41,13 @@ public sealed class UpgradeQueryTests
         await RestartAsync(nodes[0], GrainDbProcess.Binary);
         Assert.Contains(await cluster.LedRangesAsync(Token), range => range.Leader != nodes[0].Name);
         await AssertAnswersAsync(cluster);
+        await AssertChoresAsync(cluster);
 
         await RestartAsync(nodes[1], GrainDbProcess.Binary);
         await RestartAsync(nodes[2], release);
         Assert.Contains(await cluster.LedRangesAsync(Token), range => range.Leader != nodes[2].Name);
         await AssertAnswersAsync(cluster);
+        await AssertChoresAsync(cluster);
     }
 
     /// <summary>Writes as another program might: names in any case, and a date for a time.</summary>
@@ -108,6 +110,29 @@ public sealed class UpgradeQueryTests
         }
 
         static IEnumerable<string> KeysOf(IEnumerable<Order> orders) => orders.Select(order => order.Key);
+    }
+
+    /// <summary>A leader of 0.6.0 returns its keys for a count, and computes no entries for a build.</summary>
+    private static async Task AssertChoresAsync(FaultCluster cluster)
+    {
+        const int PerRange = 1_100;
+        foreach (var node in cluster.Nodes)
+        {
+            using var client = Connect(node);
+            var orders = client.Keyspace<Order>(FaultCluster.Keyspace);
+            var prefixes = Enumerable.Range(0, 3).Select(range => $"{FaultCluster.RangePrefix(range)}x").ToList();
+            var keys = prefixes.SelectMany(prefix => Enumerable.Range(0, PerRange).Select(number => prefix + number));
+            await orders.PutManyAsync(keys.Select(key => ((Key)key, new Order(key, "many", 0, default))), null, Token);
+            await orders.CreateIndexAsync("customers", "r", [each => each.Customer], Token);
+
+            Assert.Equal(Orders.Length + (3 * PerRange), await orders.CountAsync(KeyRange.Prefix("r"), Token));
+            var page = await orders.Query("r").Where(each => each.Customer == "many").PageAsync(10_000, null, Token);
+            Assert.Equal(("customers", 3 * PerRange), (page.Index, page.Items.Count));
+            foreach (var prefix in prefixes)
+                Assert.Equal(PerRange, await orders.DeleteRangeAsync(KeyRange.Prefix(prefix), Token));
+            Assert.Equal(Orders.Length, await orders.CountAsync(KeyRange.Prefix("r"), Token));
+            await orders.DeleteIndexAsync("customers", Token);
+        }
     }
 
     /// <summary>Returns the keys of all pages. Each page is asked of the next node.</summary>

@@ -20,7 +20,7 @@ public sealed class BuildProgressTests
         await IndexBuild.WaitAsync(
             () => Task.FromResult(answers.TryDequeue(out var next) ? next : default(long?)),
             new(shares.Add, _ => keys < 0 ? Task.FromException<long>(new IOException()) : Task.FromResult(keys)),
-            TimeProvider.System,
+            new Hurried(),
             TestContext.Current.CancellationToken
         );
 
@@ -38,4 +38,14 @@ public sealed class BuildProgressTests
         double to,
         string expected
     ) => Assert.Equal(expected, Progress.Forecast(TimeSpan.FromSeconds(seconds), from, to));
+
+    /// <summary>Each look at this clock is a second later, so the build is long enough for a count at once.</summary>
+    private sealed class Hurried : TimeProvider
+    {
+        private long _seconds;
+
+        public override long TimestampFrequency => 1;
+
+        public override long GetTimestamp() => _seconds++;
+    }
 }

@@ -100,8 +100,8 @@ internal sealed class BulkWrite<TKey, TRow>(Func<IReadOnlyDictionary<TKey, TRow>
     }
 
     /// <summary>
-    /// Call it after any failure. It waits for the batches under way, so that none of them can overwrite what the
-    /// caller writes next, and <see cref="Stored"/> is as large as it can be.
+    /// Call it after any failure. It waits for the answers to the batches under way, so that <see cref="Stored"/> is as
+    /// large as it can be. A batch that was cancelled or has an unknown outcome can still take effect afterwards.
     /// </summary>
     public async Task SettleAsync()
     {

@@ -4,9 +4,14 @@ namespace GrainDb.Client.Core.Bulk;
 /// Counts the keys of long work beside it, so that it can tell how far it has come. The work never waits for the count,
 /// and does not fail with it.
 /// </summary>
-/// <param name="count">Counts the keys. It begins with the first question, so short work never pays for it.</param>
-internal sealed class ExpectedKeys(Func<CancellationToken, Task<long>> count) : IAsyncDisposable
+/// <param name="count">Counts the keys.</param>
+/// <param name="time">Tells for how long the work has lasted.</param>
+internal sealed class ExpectedKeys(Func<CancellationToken, Task<long>> count, TimeProvider time) : IAsyncDisposable
 {
+    /// <summary>Shorter work does not pay for a count.</summary>
+    public static readonly TimeSpan CountAfter = TimeSpan.FromSeconds(1);
+
+    private readonly long _began = time.GetTimestamp();
     private readonly CancellationTokenSource _ending = new();
     private Task<long>? _counting;
 
@@ -15,7 +20,8 @@ internal sealed class ExpectedKeys(Func<CancellationToken, Task<long>> count) : 
     /// </returns>
     public double? ShareOf(long done)
     {
-        _counting ??= count(_ending.Token);
+        if (_counting is null && time.GetElapsedTime(_began) >= CountAfter)
+            _counting = count(_ending.Token);
         return _counting is { IsCompletedSuccessfully: true, Result: > 0 and var all }
             ? Math.Min(1, (double)done / all)
             : null;

@@ -19,7 +19,7 @@ internal static class IndexBuild
         CancellationToken cancellationToken
     )
     {
-        await using var expected = report is null ? null : new ExpectedKeys(report.CountKeys);
+        await using var expected = report is null ? null : new ExpectedKeys(report.CountKeys, time);
         for (var pause = FirstPause; await ask() is { } passed; )
         {
             // Nodes before 0.7.0 do not tell how many keys they have passed.

@@ -189,6 +189,15 @@ internal sealed class ScanPlan
                 return (page, true);
             if (mayReadEarlier && page.ReadTimestamp < at)
                 return (page, false);
+
+            // A leader that does not know this wish would seem to have no entries, and the index would lack them.
+            if (Values?.Entries is not null && page.Digest is null)
+                return (
+                    ScanResult.Failed(
+                        Failure.NotApplied(ErrorCode.Unavailable, $"range {range.Id} computes no entries")
+                    ),
+                    true
+                );
             if (digest?.TryMerge(page.Digest ?? []) == false)
                 return Result(_start);
             last = page;

@@ -116,8 +116,8 @@ internal sealed class IndexFeed
         var request = _template with
         {
             After = after,
-            MaxChanges = LaterChanges.MaxKeys,
-            MaxBytes = LaterChanges.MaxBytes,
+            MaxChanges = LaterChanges.MaxKeys / Ranges.Length,
+            MaxBytes = LaterChanges.MaxBytes / Ranges.Length,
             Feed = Guid.Empty,
         };
         var answers = await Task.WhenAll(

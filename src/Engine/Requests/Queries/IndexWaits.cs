@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Queries;
 /// <summary>Waits until an index is as fresh as a query's consistency demands. Thread-safe.</summary>
 internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordination)
 {
-    private readonly ConditionalWeakTable<CatalogIndex, SharedRounds<PresentRound>> _rounds = [];
+    private readonly ConditionalWeakTable<CatalogIndex, PresentRounds> _rounds = [];
 
     /// <summary>By the index's id, which outlives a view of the catalog.</summary>
     private readonly Dictionary<Guid, FallbackScans> _fallbacks = [];
@@ -54,22 +54,30 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
         if (consistency.LocalOnly)
             return new(IndexProgress.Failed(index.NotReady("its nearest replica is too old, and fallback is none")));
 
-        var shared = _rounds
-            .GetValue(index, key =>
-                new(context.Nodes.Scheduler, new PresentRounds(key, context, coordination).RunAsync)
-            )
-            .NextAsync();
-        await shared.WaitAsync(budget.Left, context.Time, cancellationToken).Quietly();
-        cancellationToken.ThrowIfCancellationRequested();
-        if (!shared.IsCompleted)
+        var rounds = _rounds.GetValue(index, key => new(key, context, coordination));
+        var round = await InTimeAsync(rounds.NextAsync(needsIndexer: false));
+        var mayMatch = round?.Later.MayMatch(query) == true;
+        if (mayMatch)
+        {
+            round = await InTimeAsync(rounds.NextAsync(needsIndexer: true));
+            mayMatch = round?.Later.MayMatch(query) == true; // another round may have served that wish
+        }
+
+        if (round is not var (present, progress, later))
             return new(IndexProgress.Failed(index.NotReady("its indexer does not answer in time")));
-        var (present, progress, later) = await shared;
         present = Timestamp.Later(present, consistency.Seen);
-        if (progress.Shows(present) && !later.MayMatch(query))
+        if (progress.Shows(present) && !mayMatch)
             return new(progress) { Later = later };
         if (!later.IsEmpty || (progress is not { Failure: null, IsBuilt: false } && !budget.IsOver))
             progress = await context.AskAsync(index, present, budget.Left, cancellationToken);
         return new(Judge(index, progress, present));
+
+        async Task<PresentRound?> InTimeAsync(Task<PresentRound> shared)
+        {
+            await shared.WaitAsync(budget.Left, context.Time, cancellationToken).Quietly();
+            cancellationToken.ThrowIfCancellationRequested();
+            return shared.IsCompleted ? await shared : null;
+        }
     }
 
     private IndexProgress Judge(CatalogIndex index, IndexProgress progress, Timestamp present)

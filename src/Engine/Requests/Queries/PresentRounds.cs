@@ -24,6 +24,8 @@ internal sealed class PresentRounds(CatalogIndex index, IndexContext context, Co
 
     private static readonly TimeSpan BusyFor = TimeSpan.FromMilliseconds(250);
 
+    private readonly Lock _gate = new();
+
     /// <summary>The indexer's last answer. Its <c>Done</c> has moved on since, over the later changes.</summary>
     private IndexProgress _last = new();
     private LaterChanges _later = LaterChanges.None;
@@ -31,11 +33,31 @@ internal sealed class PresentRounds(CatalogIndex index, IndexContext context, Co
     /// <summary>While this lasts, rounds try the short way.</summary>
     private TimeBudget? _reuse;
 
-    /// <summary>While this lasts, the writers are known to be too busy for the short way.</summary>
+    /// <summary>While this lasts, only an index whose keys are quiet tries the short way.</summary>
     private TimeBudget? _busy;
 
-    /// <summary>Rounds must not overlap.</summary>
-    public async Task<PresentRound> RunAsync()
+    private volatile bool _isIndexerNeeded;
+
+    private SharedRounds<PresentRound> Rounds
+    {
+        get
+        {
+            lock (_gate)
+                return field ??= new(context.Nodes.Scheduler, RunAsync);
+        }
+    }
+
+    /// <summary>Returns the result of a round that begins after this call. Thread-safe.</summary>
+    /// <param name="needsIndexer">Whether a later change meets the query, so that the short way is of no use.</param>
+    public Task<PresentRound> NextAsync(bool needsIndexer)
+    {
+        if (needsIndexer)
+            _isIndexerNeeded = true;
+        return Rounds.NextAsync();
+    }
+
+    /// <summary>Rounds do not overlap.</summary>
+    private async Task<PresentRound> RunAsync()
     {
         if (await TryExtendAsync())
             return new(_last.Done, _last, _later);
@@ -55,6 +77,14 @@ internal sealed class PresentRounds(CatalogIndex index, IndexContext context, Co
     /// </summary>
     private async Task<bool> TryExtendAsync()
     {
+        if (_isIndexerNeeded)
+        {
+            // The next writes will probably meet such queries too.
+            _isIndexerNeeded = false;
+            _busy = new(context.Time, BusyFor);
+            return false;
+        }
+
         var wasQuiet = _last.Done > _last.UnchangedSince;
         if (_reuse is not { IsOver: false } || (!wasQuiet && _busy is { IsOver: false }))
             return false;
