@@ -177,7 +177,8 @@ internal static class ErrorTable
             "keyspace_exists",
             409,
             "The keyspace exists with another configuration",
-            "PATCH changes replicationFactor, retention, defaultIsolation and regions. The rest is fixed at creation."
+            "PATCH changes replicationFactor, retention, defaultIsolation, regions, splitKeys and backups. "
+                + "The rest is fixed at creation."
         ),
         NotApplied(
             ErrorCode.SnapshotTooOld,

@@ -15,6 +15,33 @@ public sealed class OnePlaceTests
         ]
     );
 
+    /// <summary>Scripts rely on the numbers, so the four that releases have used twice stay.</summary>
+    [Fact]
+    public void No_further_log_number_has_two_meanings()
+    {
+        var numbers = Source
+            .Value.SelectMany(file =>
+                Regex.Matches(
+                    file.Text,
+                    @"\[LoggerMessage\(\s*(EventId = )?(?<number>\d*)",
+                    RegexOptions.ExplicitCapture,
+                    Regex.InfiniteMatchTimeout
+                )
+            )
+            .Select(match => match.Groups["number"].Value)
+            .ToList();
+
+        Assert.DoesNotContain("", numbers);
+        Assert.Equal(
+            ["2400: 2", "2401: 2", "9100: 2", "9101: 2"],
+            numbers
+                .CountBy(number => number, StringComparer.Ordinal)
+                .Where(uses => uses.Value > 1)
+                .Select(uses => $"{uses.Key}: {uses.Value}")
+                .Order(StringComparer.Ordinal)
+        );
+    }
+
     [Theory]
     [InlineData(@"new RangeLeader\(", "ReplicaHost ReplicatedValue")]
     [InlineData(@"\.LeadAsync\(", "Keyspace.Locks LeaderCampaign LocalKeyspace.Locks")] // a user's election
