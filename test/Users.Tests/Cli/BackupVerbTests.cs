@@ -56,6 +56,9 @@ public sealed class BackupVerbTests : IDisposable
         Assert.DoesNotMatch("Warning", restored.Errors);
         Assert.Matches("pink", (await user.SucceedsAsync("get", "d", "-k", "copy")).Text);
 
+        var members = await user.SucceedsAsync("restore", "latest", "-k", "default", "--as", "orleans-members");
+        Assert.Matches("Warning: .*graindb delete --keyspace orleans-members --prefix", members.Errors);
+
         Directory.Delete(directory, recursive: true);
         await File.WriteAllTextAsync(directory, "no directory", limit.Token);
         await user.FailsAsync(3, "failed", "backup");

@@ -19,6 +19,9 @@ internal sealed record RestorePlan(
     IReadOnlyList<KeyspaceMap> Replaced
 )
 {
+    /// <summary>The default keyspace of the clustering provider for Orleans.</summary>
+    private const string OrleansMembers = "orleans-members";
+
     public bool IsEverything { get; init; }
 
     /// <summary>From this moment on, a backup has every moment of all its keyspaces.</summary>
@@ -108,6 +111,10 @@ internal sealed record RestorePlan(
             yield return $"the backup has no keys of {NamesOf(empty)}, whose setting for backups is 'never'";
         foreach (var read in parts.Where(IsOlder).GroupBy(part => $"{part.ReadAt.ToTime():u}", StringComparer.Ordinal))
             yield return $"the keys of {NamesOf(read)} are those of {read.Key}, because only full backups save them";
+        if (Keyspaces.Any(pair => pair.Target.Name == OrleansMembers))
+            yield return $"'{OrleansMembers}' lists the silos of the backup's time, and new silos would wait for them. "
+                + $"Stop all silos, and run 'graindb delete --keyspace {OrleansMembers} --prefix SERVICE/CLUSTER/' "
+                + "with your ServiceId and ClusterId";
 
         bool IsOlder(BackupPart part) => !part.ReadAt.IsZero && part.ReadAt < Manifest.Timestamp;
 
