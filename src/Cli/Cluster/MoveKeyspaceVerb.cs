@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Http;
@@ -37,15 +38,22 @@ internal sealed class MoveKeyspaceVerb : Verb
             regions = _regions.Read(context)
                 ?? throw new VerbException("Give --home, or --in for an eventual keyspace."),
         };
+        var present = await context.Connection.GetAsync(path, cancellationToken);
+        var dropped = DroppedSetting.Between(
+            present.Member("regions"),
+            JsonSerializer.SerializeToElement(body.regions)
+        );
         if (context.Get(_commit))
         {
             var changed = await context.Connection.ChangeAsync(HttpMethod.Patch, path, body, cancellationToken);
+            dropped.ForEach(setting => context.Output.Note($"This drops {setting.Describe()}."));
             return await Operations.FollowAsync(
                 context,
                 changed.Text("operation"),
                 begun: null,
                 !context.Get(_noWait),
-                cancellationToken
+                cancellationToken,
+                WithDropped
             );
         }
 
@@ -59,13 +67,20 @@ internal sealed class MoveKeyspaceVerb : Verb
             cancellationToken
         );
         if (context.Output.IsJson)
-            context.Output.Json(plan);
+            context.Output.Json(WithDropped(plan));
         else
-            Print(context.Output, plan);
+            Print(context.Output, plan, dropped);
         return ExitCode.Success;
+
+        object WithDropped(JsonElement answer)
+        {
+            var document = JsonObject.Create(answer)!;
+            document["dropped"] = JsonSerializer.SerializeToNode(dropped, JsonSerializerOptions.Web);
+            return document;
+        }
     }
 
-    private static void Print(Output output, JsonElement plan)
+    private static void Print(Output output, JsonElement plan, List<DroppedSetting> dropped)
     {
         using (var table = output.Table("WHEN", "KEYS", "ROUND TRIPS OF A WRITE, ASKED IN"))
         {
@@ -93,6 +108,7 @@ internal sealed class MoveKeyspaceVerb : Verb
         );
         foreach (var warning in plan.Items("warnings"))
             output.Line(warning.GetString()!);
+        dropped.ForEach(setting => output.Line($"It would drop {setting.Describe()}."));
         output.Line("To carry it out, add --commit.");
     }
 }

@@ -41,7 +41,8 @@ internal static class Operations
         string id,
         JsonElement? begun,
         bool waits,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        Func<JsonElement, object>? toDocument = null
     )
     {
         var path = $"/v1/operations/{UrlPath.Segment(id)}";
@@ -70,7 +71,7 @@ internal static class Operations
             );
         }
 
-        context.Output.Result(operation, Describe(operation));
+        context.Output.Result(toDocument?.Invoke(operation) ?? operation, Describe(operation));
         return operation.Text("state") == "cancelled" ? ExitCode.No : ExitCode.Success;
     }
 

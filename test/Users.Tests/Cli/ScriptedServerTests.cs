@@ -111,15 +111,29 @@ public sealed class ScriptedServerTests : IAsyncLifetime
             "/v1/keyspaces/k/plan",
             """{"splits":2,"moves":[{}],"writesAfter":[{"prefix":"us/","roundTrips":{"eu":1,"us":0}}]}"""
         );
-        Answer("/v1/keyspaces/k", """{"operation":"7"}""");
+        const string present = """
+            {"regions":{"home":"ap","survive":"region","readers":["eu","us"],"rules":[
+                {"prefix":"us/","home":"us","readers":["eu","ap"]},{"prefix":"ap/","home":"ap"}]}}
+            """;
+        Answer("/v1/keyspaces/k", present, present, """{"operation":"7"}""");
         Answer("/v1/operations/7", """{"id":"7","state":"running"}""", """{"id":"7","state":"done"}""");
         string[] line = ["keyspace", "move", "k", "--home", "eu", "--rule", "us/=us,eu"];
 
         Assert.Matches(
-            @"(?s)after +us/\* +eu 1, us 0.*2 splits and change 1 range",
+            @"(?s)after +us/\* +eu 1, us 0.*2 splits and change 1 range.*would drop the rule ap/=ap",
             (await User.SucceedsAsync(line)).Text
         );
-        Assert.Equal("done", (await User.SucceedsAsync([.. line, "--commit", "--json"])).Members("state").Single());
+        var moved = await User.SucceedsAsync([.. line, "--commit", "--json"]);
+        Assert.Equal("done", moved.Members("state").Single());
+        Assert.Contains(
+            """
+            "dropped":[{"kind":"reader","prefix":"","region":"us"},{"kind":"survive","prefix":"","region":"ap"},
+            {"kind":"reader","prefix":"us/","region":"ap"},{"kind":"rule","prefix":"ap/","region":"ap"}]
+            """.ReplaceLineEndings(""),
+            moved.Text,
+            StringComparison.Ordinal
+        );
+        Assert.Matches("This drops the read replica in us", moved.Errors);
         await User.FailsAsync(2, "need --home", "keyspace", "create", "k", "--reader", "us");
     }
 
