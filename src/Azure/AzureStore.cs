@@ -52,11 +52,15 @@ internal sealed class AzureStore(BucketAddress address, Func<BlobContainerClient
                 .AsTask()
         );
         var blobs = page.Values.Where(item => item.IsBlob).Select(item => item.Blob);
-        return new(
-            blobs.Select(blob => (blob.Name, $"{blob.Properties.ContentLength} {blob.Properties.ETag}")),
-            !string.IsNullOrEmpty(page.ContinuationToken),
-            page.ContinuationToken
-        );
+        return new(blobs.Select(Describe), !string.IsNullOrEmpty(page.ContinuationToken), page.ContinuationToken);
+
+        // A change of the tier keeps the ETag and the time. The tier stays Archive until a rehydration has ended.
+        static ListedObject Describe(BlobItem blob) =>
+            new(
+                blob.Name,
+                $"{blob.Properties.ContentLength} {blob.Properties.ETag}",
+                blob.Properties.AccessTier == AccessTier.Archive ? blob.Properties.LastModified : null
+            );
     }
 
     /// <summary>

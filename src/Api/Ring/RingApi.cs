@@ -62,6 +62,9 @@ public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
         if (Backups is { HasSecondWriter: true })
             yield return "a cluster that runs on a copy of these disks saves into the same store, so no backups are "
                 + "deleted and 'latest' is refused; give the copy its own --backups";
+        if (Backups?.Archived is { } archived)
+            yield return $"the store has moved {archived} to the archive tier, so no chain that began before them is "
+                + "deleted; copy them out of the prefix, and delete them there";
         foreach (var keyspace in Backups?.AwaitingBackup ?? [])
             yield return $"deleted keyspace '{keyspace}' keeps its disk space until the next backup has saved it; "
                 + "to erase it unsaved, delete it again with --skip-backup";

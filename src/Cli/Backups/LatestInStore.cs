@@ -50,17 +50,22 @@ internal static class LatestInStore
     private static BackupListing List(IBackupStore store)
     {
         var (entries, damaged) = (new ConcurrentQueue<BackupEntry>(), new ConcurrentQueue<string>());
+        var files = store.List();
         Parallel
-            .ForEachAsync(store.List(), new ParallelOptions { MaxDegreeOfParallelism = MaxAtOnce }, Read)
+            .ForEachAsync(files, new ParallelOptions { MaxDegreeOfParallelism = MaxAtOnce }, Read)
             .GetAwaiter()
             .GetResult();
-        return new(entries) { DamagedNames = [.. damaged.Order(StringComparer.Ordinal)] };
+        return new(entries)
+        {
+            DamagedNames = [.. damaged.Order(StringComparer.Ordinal)],
+            Archived = ArchivedBackup.Among(files),
+        };
 
         ValueTask Read(StoredBackup file, CancellationToken _)
         {
             try
             {
-                if (store.Find(file.Name) is { } found)
+                if (file.Archived is null && store.Find(file.Name) is { } found)
                     entries.Enqueue(BackupEntry.Of(found));
             }
             catch (InvalidDataException)

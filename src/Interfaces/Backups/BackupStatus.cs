@@ -38,6 +38,9 @@ public sealed record BackupStatus
     /// <summary>Whether a cluster that runs on a copy of the disks saves into the same store.</summary>
     public bool HasSecondWriter { get; init; }
 
+    /// <summary>A text that names the backups in the archive tier, which nobody can read; null for none.</summary>
+    public string? Archived { get; init; }
+
     /// <summary>Keyspaces whose keys no backup saves, because their setting says so.</summary>
     public IReadOnlyList<string> NeverSaved { get; init; } = [];
 

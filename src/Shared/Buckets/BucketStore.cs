@@ -3,10 +3,16 @@ using GrainDb.Engine.Backups;
 namespace GrainDb.Backups;
 
 /// <summary>One page of a listing, which may be empty although more follow.</summary>
-/// <param name="Objects">Each fingerprint differs if another object takes the key.</param>
+/// <param name="Objects">The objects.</param>
 /// <param name="HasMore">Whether the listing goes on.</param>
 /// <param name="Next">The store's token for the next page.</param>
-internal sealed record ObjectPage(IEnumerable<(string Key, string Fingerprint)> Objects, bool HasMore, string? Next);
+internal sealed record ObjectPage(IEnumerable<ListedObject> Objects, bool HasMore, string? Next);
+
+/// <summary>An object in a listing.</summary>
+/// <param name="Key">Its whole name.</param>
+/// <param name="Fingerprint">Differs if another object takes the key.</param>
+/// <param name="WrittenIfArchived">When it was written, if it lies in an archive tier; otherwise null.</param>
+internal sealed record ListedObject(string Key, string Fingerprint, DateTimeOffset? WrittenIfArchived = null);
 
 /// <summary>
 /// The backups below one prefix of a bucket, as objects <c>NAME.backup</c>. Azure calls a bucket a container, and an
@@ -76,10 +82,10 @@ internal abstract class BucketStore(BucketAddress address) : IBucketStore
         while (true)
         {
             var page = ListPage(prefix, token);
-            foreach (var (key, fingerprint) in page.Objects)
+            foreach (var (key, fingerprint, written) in page.Objects)
             {
                 if (NameOf(key) is { } name)
-                    yield return new(name, fingerprint);
+                    yield return new(name, fingerprint) { Archived = written is { } at ? new(name, at) : null };
             }
 
             if (!page.HasMore)

@@ -32,6 +32,9 @@ internal sealed record BackupInventory(TimeSpan Keep, Timestamp UpTo, int Count,
     /// <summary>Whether a cluster that was started from a copy of the disks saves into the same store.</summary>
     public bool HasSecondWriter { get; init; }
 
+    /// <summary>The backups in an archive tier, in words; null for none. Nodes of 0.6.0 leave it out.</summary>
+    public string? Archived { get; init; }
+
     /// <summary>Returns the next inventory, and the backups to delete once the catalog has it.</summary>
     /// <param name="last">The inventory in the catalog; null before the first.</param>
     /// <param name="schedule">With the longest <see cref="BackupSchedule.Keep"/> of any node.</param>
@@ -68,6 +71,7 @@ internal sealed record BackupInventory(TimeSpan Keep, Timestamp UpTo, int Count,
             RestorableFrom = left.Spans().FirstOrDefault()?.From,
             Missing = vanished > 0 ? new(vanished + (lately?.Count ?? 0), now) : lately,
             HasSecondWriter = hasSecondWriter,
+            Archived = listing.Archived is [] ? null : ArchivedBackup.Describe(listing.Archived),
         };
         return (next, expired);
     }

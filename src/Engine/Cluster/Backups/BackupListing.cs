@@ -30,6 +30,9 @@ internal sealed class BackupListing
     /// <summary>Why files could not be read. They may be sound, and continue any chain.</summary>
     public IReadOnlyList<string> Unread { get; init; } = [];
 
+    /// <summary>The backups in an archive tier, the oldest first.</summary>
+    public IReadOnlyList<ArchivedBackup> Archived { get; init; } = [];
+
     /// <summary>The oldest backup that the links reach: the full one, unless the chain is broken.</summary>
     public BackupEntry FirstOf(BackupEntry entry) => _places[entry.Link].First;
 

@@ -206,12 +206,18 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
                 .GroupBy(entry => listing.FirstOf(entry).Link)
                 .Where(chain => chain.All(entry => IsOwn(entry) && entry.Timestamp < oldestNeeded.Timestamp))
                 .Where(chain => chain.All(entry => entry.Name != continued))
+                .Where(chain => !MayBelongToArchived(listing.FirstOf(chain.First()), listing.Archived))
                 .SelectMany(chain => BackupFaults.PruneOldestFirst ? chain : chain.Reverse()),
         ];
 
         bool IsOwn(BackupEntry entry) =>
             entry.IsScheduled && (entry.Database == database || BackupFaults.PruneAnyDatabase);
     }
+
+    /// <summary>An archived backup may continue a chain that began before it, or be the missing part of one.</summary>
+    private static bool MayBelongToArchived(BackupEntry first, IReadOnlyList<ArchivedBackup> archived) =>
+        archived is [.., var newest]
+        && (first.Timestamp.ToTime() <= newest.Time || archived.Any(backup => backup.Name == first.Since?.Name));
 
     /// <summary>
     /// A time without backups ages the earlier ones by one chain at most. It may be a leap of the clocks, or an outage,

@@ -28,7 +28,11 @@ internal interface IBackupStore
 /// <summary>A file that is named like a backup.</summary>
 /// <param name="Name">The backup's name.</param>
 /// <param name="Fingerprint">Differs if another file takes the name.</param>
-internal sealed record StoredBackup(string Name, string Fingerprint);
+internal sealed record StoredBackup(string Name, string Fingerprint)
+{
+    /// <summary>Set if the file lies in an archive tier, where nobody can read it.</summary>
+    public ArchivedBackup? Archived { get; init; }
+}
 
 /// <summary>The bytes of a stored backup.</summary>
 internal interface IBackupSource : IDisposable

@@ -30,6 +30,8 @@ internal static class LatestBackup
         IReadOnlyList<BackupOrigin>? origins = null
     )
     {
+        if (listing.Entries.Count == 0 && listing.Archived is [_, ..] archived)
+            throw Conflict($"this node can read no backup; rehydrate {ArchivedBackup.Describe(archived)} first");
         if (listing.Entries.Count == 0)
             throw new GrainDbException(
                 Failure.NotApplied(
@@ -39,13 +41,14 @@ internal static class LatestBackup
                         : "this node finds no backup; check its option --backups"
                 )
             );
-        var database = OnlyDatabase(Candidates(listing.Entries, ownDatabase, request));
+        var database = OnlyDatabase(Candidates(listing, ownDatabase, request));
         var all = listing.Entries.Where(entry => entry.Database == database[0].Database).ToList();
         var own = BackupFork.WithoutOtherClusters(all, jobs ?? []);
         database = [.. Prefer(database, own.ToHashSet().Contains)];
         var before = EventualMoment.LastBefore(database, request);
         var chosen = before ?? Of(database);
         LatestBackupChecks.RefuseDamaged(listing, chosen, request, goesBack: before is not null);
+        LatestBackupChecks.RefuseArchived(listing, chosen, request, goesBack: before is not null);
         if (
             chosen.Database == ownDatabase
             || (request.Database is null && origins?.Any(origin => origin.Database == chosen.Database) == true)
@@ -65,6 +68,12 @@ internal static class LatestBackup
                 ? WithMoment(Prefer(later, listing.IsWhole), request.At)
                 : backups.Last();
     }
+
+    /// <summary>Returns a warning that names the archived backups, which the choice has passed over; or null.</summary>
+    public static string? WarnOfArchived(BackupListing listing) =>
+        listing.Archived is [_, ..] archived
+            ? $"latest has passed over what is in the archive tier: {ArchivedBackup.Describe(archived)}"
+            : null;
 
     /// <summary>
     /// An application often creates a deleted keyspace again at once. The newest backup then has the new one, while
@@ -116,12 +125,10 @@ internal static class LatestBackup
                 .FirstOrDefault(entry => entry.HistoryFrom <= at && entry.LeftOut is [], first);
     }
 
-    private static IReadOnlyList<BackupEntry> Candidates(
-        IReadOnlyList<BackupEntry> all,
-        Guid own,
-        RestoreRequest request
-    )
+    private static IReadOnlyList<BackupEntry> Candidates(BackupListing listing, Guid own, RestoreRequest request)
     {
+        var all = listing.Entries;
+
         // Everything goes into a new cluster, which may have saved its empty keyspaces already.
         IReadOnlyList<BackupEntry> fitting =
         [
@@ -137,6 +144,11 @@ internal static class LatestBackup
                     ErrorCode.BackupNotFound,
                     $"this node finds no backup of {(request.Database is null ? "another" : "that")} database; "
                         + $"check its option --backups. It finds {Describe(all)}"
+                        + (
+                            listing.Archived is []
+                                ? ""
+                                : $"; and, archived, {ArchivedBackup.Describe(listing.Archived)}"
+                        )
                 )
             );
         if (request.Keyspace is { } keyspace)

@@ -33,6 +33,22 @@ internal static class LatestBackupChecks
             );
     }
 
+    /// <summary>The same for backups in an archive tier.</summary>
+    /// <inheritdoc cref="RefuseDamaged" path="/param"/>
+    public static void RefuseArchived(BackupListing listing, BackupEntry chosen, RestoreRequest request, bool goesBack)
+    {
+        var (from, to) = BetterTimes(listing, chosen, request.At, goesBack);
+        var wanted = listing
+            .Archived.Where(backup => backup.Time.ToUnixTimeMilliseconds() is var time && time >= from && time <= to)
+            .ToList();
+        if (wanted.Count > 0)
+            throw Refusal(
+                ErrorCode.BackupConflict,
+                $"the backup that you want may be in the archive tier. Rehydrate {ArchivedBackup.Describe(wanted)}, "
+                    + $"or name '{chosen.Name}', which is the nearest one that can be read"
+            );
+    }
+
     /// <summary>The cluster knows its last backup. If this node's store lacks it, that is another store.</summary>
     /// <param name="listing">The store, listed after <paramref name="jobs"/> were read.</param>
     /// <param name="chosen">The choice in that store. It is of the cluster's own database, or of an origin.</param>

@@ -74,6 +74,7 @@ internal static class BackupHistory
                 ? new((long)inventory.Keep.TotalSeconds, (long)keep.Value.TotalSeconds, (long)delay.TotalSeconds)
                 : null,
             HasSecondWriter = inventory?.HasSecondWriter ?? false,
+            Archived = inventory?.Archived,
             NeverSaved =
             [
                 .. snapshot

@@ -175,9 +175,12 @@ internal sealed class NodeBackups(
             .Select(entry =>
                 $"{entry.Name}{BackupDirectory.Extension} continues a backup that is missing or not whole"
             );
+        var archived = listing.Archived.Select(backup =>
+            $"{backup.Name}{BackupDirectory.Extension} is in the archive tier, and cannot be read"
+        );
         return new(
             [.. listing.Entries.Where(listing.IsWhole).Reverse().Select(ViewOf)],
-            [.. listing.Damaged, .. listing.Unread.Select(CannotRead), .. broken],
+            [.. listing.Damaged, .. listing.Unread.Select(CannotRead), .. archived, .. broken],
             [.. snapshot.BackupJobs.Select(row => row.Job).OrderByDescending(job => job.StartedAt)]
         )
         {
@@ -270,6 +273,7 @@ internal sealed class NodeBackups(
             [
                 LatestBackup.WarnOfEarlierKeys(listing, chosen, request.Keyspace),
                 LatestBackup.WarnOfEarlierKeyspace(listing, chosen, request.Keyspace),
+                LatestBackup.WarnOfArchived(listing),
             ]
         );
     }

@@ -113,7 +113,7 @@ internal sealed class StoredBackups(NodeStore nodeStore, IScheduler threads, Tim
         var stored = await ListNamesAsync(store);
         var notFound = new ConcurrentQueue<string>();
         var (damaged, unread) = (new ConcurrentQueue<(string Name, string Why)>(), new ConcurrentQueue<string>());
-        await ForEachAsync(stored.Where(file => !_known.ContainsKey(file)), file =>
+        await ForEachAsync(stored.Where(file => file.Archived is null && !_known.ContainsKey(file)), file =>
         {
             try
             {
@@ -150,6 +150,7 @@ internal sealed class StoredBackups(NodeStore nodeStore, IScheduler threads, Tim
         {
             Damaged = [.. damaged.Select(file => file.Why).Order(StringComparer.Ordinal)],
             DamagedNames = [.. damaged.Select(file => file.Name).Order(StringComparer.Ordinal)],
+            Archived = ArchivedBackup.Among(stored),
             Unread = [.. unread.Order(StringComparer.Ordinal)],
         };
     }

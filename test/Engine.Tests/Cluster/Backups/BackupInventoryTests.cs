@@ -11,6 +11,31 @@ public sealed class BackupInventoryTests
     private readonly SavingCluster _cluster = new();
 
     [Fact]
+    public void Only_chains_that_began_after_an_archived_backup_and_do_not_continue_it_are_deleted()
+    {
+        var (_, archived) = (_cluster.Save(1), _cluster.Save(2, "by-hand"));
+        _cluster.Save(3, change: entry => entry with { Since = archived.Link });
+        var later = _cluster.Save(4);
+        _cluster.Save(5);
+        _cluster.Save(6);
+        _cluster.Store.Remove(archived);
+        var (hour, now) = (TimeSpan.FromHours(1), At(6.5).ToTime());
+        var listing = new BackupListing(_cluster.Store) { Archived = [new(archived.Name, At(2.1).ToTime())] };
+
+        var (next, expired) = BackupInventory.Take(
+            null,
+            new(hour, hour, hour),
+            listing,
+            _cluster.Database,
+            _cluster.Jobs,
+            now
+        );
+
+        Assert.Equal([later], expired);
+        Assert.Equal("'by-hand'", next.Archived);
+    }
+
+    [Fact]
     public void The_longest_time_of_any_member_counts_and_the_status_tells_of_a_shorter_one()
     {
         var catalog = new RegionCatalog(3, "eu");

@@ -12,8 +12,31 @@ public sealed class LatestBackupTests
 {
     private readonly SavingCluster _cluster = new();
     private readonly List<string> _damaged = [];
+    private readonly List<ArchivedBackup> _archived = [];
 
-    private BackupListing Listing => new(_cluster.Store) { DamagedNames = _damaged };
+    private BackupListing Listing => new(_cluster.Store) { DamagedNames = _damaged, Archived = _archived };
+
+    [Theory]
+    [InlineData(null, 9.0)] // a copy into the store may be much later than the time in its name
+    [InlineData("by-hand", 2.1)]
+    public void An_archived_backup_stops_only_the_choices_that_it_may_have_won(string? name, double writtenAt)
+    {
+        var (first, archived, third) = (_cluster.Save(1), _cluster.Save(2, name), _cluster.Save(3));
+        _cluster.Store.Remove(archived);
+        _archived.Add(new(archived.Name, At(writtenAt).ToTime()));
+
+        Assert.Same(third, InNewCluster());
+        Assert.Same(third, InNewCluster(At(2.5)));
+        Assert.Same(first, InNewCluster(At(0.5)));
+        Assert.Contains(archived.Name, LatestBackup.WarnOfArchived(Listing), StringComparison.Ordinal);
+        AssertRefused(() => InNewCluster(At(1.5)), archived, third);
+        AssertRefused(() => InNewCluster(At(2.5), "e"), archived, first);
+        _cluster.Store.Remove(third);
+        AssertRefused(() => InNewCluster(), archived, first);
+        AssertRefused(() => LatestBackup.Choose(Listing, _cluster.Database, new("latest")), archived);
+        _cluster.Store.Clear();
+        AssertRefused(() => InNewCluster(), archived);
+    }
 
     [Fact]
     public void A_store_that_lacks_the_last_backup_does_not_pass_for_the_newest_state()
