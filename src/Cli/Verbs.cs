@@ -125,6 +125,7 @@ public static class Verbs
             },
             new LockVerb(),
             new StatusVerb(),
+            new CheckVerb(),
             new RingVerb(),
             new RegionsVerb(),
             new FailoverVerb(),

@@ -105,6 +105,13 @@ internal sealed class AdminApi(IClusterView cluster, ApiOptions options)
         );
     }
 
+    public async Task<Ok<ReplicaCheck>> CheckReplicasAsync(HttpContext context)
+    {
+        var from = QueryParameters.Read(context, "from").Integer("from", otherwise: 0, least: 0, most: int.MaxValue);
+        using var deadline = Deadline.StartLong(context);
+        return TypedResults.Ok(await cluster.CheckReplicasAsync(new(from), deadline.Token));
+    }
+
     public Ok<EffectiveSettings> GetConfiguration(HttpContext context)
     {
         QueryParameters.Read(context);

@@ -2,9 +2,11 @@ using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Admin;
 
@@ -44,6 +46,20 @@ internal static class AdminRoutes
                 "The numbers of written checkpoints and idle ranges, and the failures.",
                 typeof(ClusterCheckpointed)
             )
+            .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
+        group
+            .MapPost("/replicas/check", (Delegate)api.CheckReplicasAsync)
+            .RefusingJson()
+            .WithName("checkReplicas")
+            .Needs(Permission.Operator)
+            .WithSummary("Look for damaged replicas")
+            .WithDescription(
+                "Opens the replicas of a few ranges on all their nodes, because an idle replica hides its damage. "
+                    + "Repeat the request with the answer's next as from, until there is none."
+            )
+            .WithQuery("from", "The lowest id of those ranges; 0 by default.", JsonSchemaType.Integer)
+            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
+            .WithAnswer(StatusCodes.Status200OK, "The replicas that are not known to be sound.", typeof(ReplicaCheck))
             .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
         group
             .MapGet("/config", (Delegate)api.GetConfiguration)

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Queries;
+using GrainDb.Engine.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
@@ -59,6 +60,11 @@ internal sealed class NodeEndpoint(
             RecordFormat = NodeRow.CurrentRecordFormat,
         };
     }
+
+    public Task<ReplicaProblem[]> CheckAsync(RangeId[] ranges) =>
+        new ReplicaChecker(host.Settings.Name, replicas.Storage, replicas.All, replicas.Strong, host.Time).CheckAsync(
+            ranges
+        );
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.All.MeasureAsync();
 

@@ -68,6 +68,14 @@ public interface IClusterView
     /// <summary>Writes a checkpoint of one range now.</summary>
     Task CheckpointAsync(RangeId range, CancellationToken cancellationToken);
 
+    /// <summary>Opens the replicas of a few ranges on all their nodes, because an idle one hides its damage.</summary>
+    /// <param name="from">The lowest id of those ranges.</param>
+    /// <param name="cancellationToken">The caller gave up.</param>
+    Task<ReplicaCheck> CheckReplicasAsync(RangeId from, CancellationToken cancellationToken) =>
+        throw new Errors.GrainDbException(
+            Errors.Failure.NotApplied(Errors.ErrorCode.Unavailable, "this view cannot check replicas")
+        );
+
     /// <summary>Collects garbage of all ranges now instead of at the next scheduled time.</summary>
     Task CollectGarbageAsync(CancellationToken cancellationToken);
 

@@ -140,6 +140,11 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("report"), ResponseTimeout("00:00:05")]
     Task<NodeReport> ReportAsync();
 
+    /// <summary>Opens this node's replicas of some ranges. Nodes before 0.7.0 lack it.</summary>
+    /// <returns>Those that are not known to be sound.</returns>
+    [Alias("check-replicas"), ResponseTimeout("00:00:45")]
+    Task<ReplicaProblem[]> CheckReplicasAsync(RangeId[] ranges) => throw new NotSupportedException();
+
     /// <summary>Tells the sizes of this node's replicas. Does not open idle ones.</summary>
     [Alias("measure"), ResponseTimeout("00:00:05")]
     Task<ReplicaSize[]> MeasureAsync() => Task.FromResult<ReplicaSize[]>([]);

@@ -41,7 +41,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
     protected IEnumerable<TSlot> Slots => _slots.Select(slot => slot.Value);
 
     /// <summary>Call it when the data directory is open, before the first call of another node.</summary>
-    public void Start() => Started = time.GetTimestamp();
+    public virtual void Start() => Started = time.GetTimestamp();
 
     /// <summary>Call it after the last call, and before the data directory is closed.</summary>
     public Task StopAsync(CancellationToken cancellationToken)

@@ -56,6 +56,17 @@ internal sealed class ReplicaHost(
             slot.Leader?.SkipDrain();
     }
 
+    /// <summary>A replica that had no vote at the last stop must not pass for idle, and needs a leader.</summary>
+    public override void Start()
+    {
+        base.Start();
+        foreach (var (id, entry) in Storage.Replicas)
+        {
+            if (Opener.HasLostVote(new(id), entry))
+                SlotOf(new(id)).NoteWithoutVote(entry.Id);
+        }
+    }
+
     /// <summary>The replica with this id, opened where it is idle.</summary>
     /// <param name="range">The range.</param>
     /// <param name="replica">The id that is meant; another replica of the range on this node is not touched.</param>
@@ -207,7 +218,9 @@ internal sealed class ReplicaHost(
         if (Hints.Find(acceptor.Id) is { } hint)
             TakeHint(acceptor, hint);
         if (!replica.IsLoaded || acceptor.Applier.HasUnapplied)
-            _ = loading.LoadAsync(slot, acceptor, reason => MarkBroken(slot.Range, acceptor, reason, mayReopen: true));
+            slot.Loading = loading.LoadAsync(slot, acceptor, reason =>
+                MarkBroken(slot.Range, acceptor, reason, mayReopen: true)
+            );
     }
 
     /// <summary>The replica goes on as a follower's: another node may need its vote.</summary>

@@ -43,6 +43,9 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
     /// <summary>The answer to the append that arrived last. Interlocked.</summary>
     public Task? LastAppend;
 
+    /// <summary>Ends when the replica that was opened last has its state in memory, is broken, or is closed.</summary>
+    public volatile Task? Loading;
+
     public RangeReplica? Replica => Acceptor?.Replica;
 
     public override ILoggedReplica? Logged => Replica;
@@ -67,6 +70,9 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         Leader is { } leader ? (leader.IsFillingPeer ? TimeSpan.Zero : leader.IdleFor)
         : Acceptor is { ExpectsLeader: false } follower ? follower.SilentFor
         : TimeSpan.Zero;
+
+    /// <summary>The files of the closed replica say that it has lost its vote.</summary>
+    public void NoteWithoutVote(Guid replica) => _closedWithoutVote = [new(NodeName, replica)];
 
     /// <summary>Records which voters lag when this leader stops.</summary>
     public void NoteEnd(RangeLeader leader)

@@ -94,6 +94,24 @@ internal sealed class ReplicaOpener(
             ? ReplicaFiles.ReadPromisedEpoch(OptionsOf(range, entry), storage.Files)
             : Epoch.Zero;
 
+    /// <summary>Whether the files of a closed, strong replica record that it has lost data.</summary>
+    public bool HasLostVote(RangeId range, ReplicaManifest.Entry entry)
+    {
+        try
+        {
+            return entry is { IsEventual: false, IsOpened: true }
+                && (
+                    entry.HasForgotten
+                    || HardStateFile.Peek(storage.Files, storage.DirectoryOf(range), range, entry.Id)
+                        is { ReplicaState: (byte)ReplicaState.Recovering }
+                );
+        }
+        catch (Exception exception) when (exception is IOException or WalCorruptionException)
+        {
+            return false; // whoever opens the replica meets the error again, and reports it
+        }
+    }
+
     /// <summary>
     /// The first replicas of a partition know that it is empty. A later one must first copy the data of the others.
     /// </summary>

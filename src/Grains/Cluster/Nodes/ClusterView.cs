@@ -310,6 +310,50 @@ internal sealed partial class ClusterView(
         await CommandAsync(range, grain => grain.CheckpointAsync(), cancellationToken);
     }
 
+    public async Task<ReplicaCheck> CheckReplicasAsync(RangeId from, CancellationToken cancellationToken)
+    {
+        // Each opening reads a log and a checkpoint, and competes with requests for the disk.
+        const int rangesAtOnce = 16;
+        var snapshot = await meta.RefreshAsync(cancellationToken);
+        var left = snapshot
+            .Ranges.Where(range => range.Id.Value >= from.Value)
+            .Where(range => range.Id == RangeId.Meta || snapshot.FindActive(range.Keyspace) is not null)
+            .OrderBy(range => range.Id.Value)
+            .ToList();
+        var problems = await Task.WhenAll(
+            left.Take(rangesAtOnce)
+                .SelectMany(range => range.AllReplicas, (range, replica) => (replica.Node, range.Id))
+                .GroupBy(replica => replica.Node, replica => replica.Id, StringComparer.Ordinal)
+                .Select(ranges => CheckOnAsync(ranges.Key, [.. ranges]))
+        );
+        return new(
+            Math.Min(left.Count, rangesAtOnce),
+            [.. problems.SelectMany(ofNode => ofNode).OrderBy(problem => problem.Range)],
+            left.ElementAtOrDefault(rangesAtOnce)?.Id.Value
+        );
+
+        async Task<ReplicaProblem[]> CheckOnAsync(string name, RangeId[] ranges)
+        {
+            if (snapshot.FindNode(name)?.RecordFormat < NodeRow.FormatOf070)
+                return Unchecked("the node runs a release before 0.7.0");
+            if (live.Find(name) is null)
+                return Unchecked("the node is down");
+            try
+            {
+                return await health
+                    .UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).CheckReplicasAsync(ranges))
+                    .WaitAsync(cancellationToken);
+            }
+            catch (Exception) when (!cancellationToken.IsCancellationRequested)
+            {
+                return Unchecked("the node does not answer");
+            }
+
+            ReplicaProblem[] Unchecked(string why) =>
+                Array.ConvertAll(ranges, range => new ReplicaProblem(range.Value, name, IsDamaged: false, why));
+        }
+    }
+
     public Task CollectGarbageAsync(CancellationToken cancellationToken) =>
         CollectGarbageAndListPendingAsync(cancellationToken);
 

@@ -107,6 +107,8 @@ internal sealed class NodeGrain(
     public Task<NodeReport> ReportAsync() =>
         Task.FromResult(replicas.Report(refusals.Total) with { Version = node.Version });
 
+    public Task<ReplicaProblem[]> CheckReplicasAsync(RangeId[] ranges) => Task.Run(() => replicas.CheckAsync(ranges));
+
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
 
     public Task<ReaderSnapshots[]> SurveyReadersAsync(ReaderSurvey survey) =>
