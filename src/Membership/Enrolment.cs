@@ -162,8 +162,9 @@ internal sealed class Enrolment(
             Founding.TryClaim(options.DataDirectory, directory);
         }
 
-        if (directory.Founding is not var (record, firstKey))
+        if (directory.Founding is not { } founding)
             return null;
+        var (record, firstKey) = founding;
         if (options.Join.Count > 0 && ReadToken() is { } token && !IsNamedBy(token, record.Authority.Certificate))
         {
             throw new StartRefusedException(
@@ -180,11 +181,11 @@ internal sealed class Enrolment(
                 Region = record.Region ?? options.Region,
                 FirstRegion = record.Region ?? options.Region,
             };
-        (directory.Founding, directory.Claim) = (new FoundingFile(record, firstKey), null);
+        (directory.Founding, directory.Claim) = (founding with { Record = record }, null);
         (directory.Authority, directory.FirstKey, directory.Origin) = (
             record.Authority.Certificate + "\n",
             firstKey,
-            new Origin(record.Founder, record.Region)
+            new Origin(record.Founder, record.Region) { AwaitedNodes = founding.AwaitedNodes }
         );
         return directory.Certificate = Sign(record.Authority, self.Incarnation);
     }

@@ -25,7 +25,7 @@ internal static class Founding
 
     /// <summary>Prepares a new database. The first node that starts in the data directory creates it.</summary>
     /// <exception cref="StartRefusedException">The directory is in use, or has files of another cluster.</exception>
-    public static void Init(string data, TextWriter output, TimeProvider time)
+    public static void Init(string data, TextWriter output, TimeProvider time, int? awaitedNodes = null)
     {
         var files = new NativeFileSystem();
         using var exclusive = DirectoryLock.Acquire(files, data);
@@ -48,6 +48,7 @@ internal static class Founding
         RefuseOverwriting(data);
         var (key, secret) = ApiKeySecret.Create("init", Role.Admin, time);
         var (founding, token) = Create(key, time);
+        founding = founding with { AwaitedNodes = awaitedNodes };
         SecretFile.Write(unfinished, JsonSerializer.Serialize(founding, FileJson.Default.FoundingFile));
         files.SyncDirectory(data);
         SecretFile.Write(Path.Combine(data, AdminKeyFile), secret);

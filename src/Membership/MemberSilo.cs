@@ -37,6 +37,7 @@ internal static class MemberSilo
         [
             founder is null || (founder == member.Self.Node && member.Directory.FirstKey is null) ? Nobody : founder,
         ];
+        node.AwaitedNodes = member.Directory.Origin?.AwaitedNodes;
         node.Region = member.Self.Region ?? node.Region;
     }
 

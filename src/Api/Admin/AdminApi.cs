@@ -112,6 +112,14 @@ internal sealed class AdminApi(IClusterView cluster, ApiOptions options)
         return TypedResults.Ok(await cluster.CheckReplicasAsync(new(from), deadline.Token));
     }
 
+    public async Task<NoContent> AllowWritesAsync(HttpContext context)
+    {
+        QueryParameters.Read(context);
+        using var deadline = Deadline.StartLong(context);
+        await cluster.AllowWritesAsync(deadline.Token);
+        return TypedResults.NoContent();
+    }
+
     public Ok<EffectiveSettings> GetConfiguration(HttpContext context)
     {
         QueryParameters.Read(context);

@@ -62,6 +62,19 @@ internal static class AdminRoutes
             .WithAnswer(StatusCodes.Status200OK, "The replicas that are not known to be sound.", typeof(ReplicaCheck))
             .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
         group
+            .MapPost("/allow-writes", (Delegate)api.AllowWritesAsync)
+            .RefusingJson()
+            .WithName("allowWrites")
+            .Needs(Permission.Operator)
+            .WithSummary("End the wait of a new database")
+            .WithDescription(
+                "After graindb init --nodes, writes are refused until those nodes have the copies of all ranges. "
+                    + "This ends that wait for good. It does nothing if the database does not wait."
+            )
+            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
+            .WithAnswer(StatusCodes.Status204NoContent, "All nodes take writes within about a second.")
+            .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
+        group
             .MapGet("/config", (Delegate)api.GetConfiguration)
             .WithName("getConfiguration")
             .Needs(Permission.Operator)

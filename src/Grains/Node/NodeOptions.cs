@@ -40,6 +40,9 @@ public sealed class NodeOptions : INodeSettings
     /// </summary>
     public required IReadOnlyList<string> BootstrapNodes { get; set; }
 
+    /// <summary>If this node creates the database: the nodes for which clients' first writes wait; or null.</summary>
+    public int? AwaitedNodes { get; set; }
+
     /// <summary>The address at which this node serves HTTP; null if it does not.</summary>
     public string? HttpEndpoint { get; set; }
 

@@ -38,29 +38,27 @@ internal sealed class SagaRows(CatalogCache catalog, RangeRouter router, TimePro
     ) =>
         timeout <= TimeSpan.Zero
             ? new(WriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the request's time is up")))
-            : router.WriteAsync(
-                new WriteAttempts(
-                    stamp is null || mayRepeatStamp ? catalog.NewWriteId() : WriteId.None,
-                    HasKey: stamp is not null && mayRepeatStamp
-                ),
-                (snapshot, sent) =>
-                    snapshot.FindActive(keyspace) switch
-                    {
-                        null => new(WriteResult.Failed(NotCreated(keyspace))),
-                        var map when failedOverAt is { } known && known != map.Keyspace.FailedOverAt => new(
-                            WriteResult.Failed(
-                                sent.Unanswered
-                                    ?? Failure.NotApplied(
-                                        ErrorCode.VersionMismatch,
-                                        $"keyspace {keyspace} was failed over"
-                                    )
-                            )
-                        ),
-                        var map => WriteAsync(map.Find(writes[0].Key.Span), writes, stamp, sent),
-                    },
-                new TimeBudget(time, timeout),
-                CancellationToken.None
-            );
+        : FirstCopies.CheckWrite(catalog.Current) is { } waiting ? new(WriteResult.Failed(waiting))
+        : router.WriteAsync(
+            new WriteAttempts(
+                stamp is null || mayRepeatStamp ? catalog.NewWriteId() : WriteId.None,
+                HasKey: stamp is not null && mayRepeatStamp
+            ),
+            (snapshot, sent) =>
+                snapshot.FindActive(keyspace) switch
+                {
+                    null => new(WriteResult.Failed(NotCreated(keyspace))),
+                    var map when failedOverAt is { } known && known != map.Keyspace.FailedOverAt => new(
+                        WriteResult.Failed(
+                            sent.Unanswered
+                                ?? Failure.NotApplied(ErrorCode.VersionMismatch, $"keyspace {keyspace} was failed over")
+                        )
+                    ),
+                    var map => WriteAsync(map.Find(writes[0].Key.Span), writes, stamp, sent),
+                },
+            new TimeBudget(time, timeout),
+            CancellationToken.None
+        );
 
     /// <summary>Reports a system keyspace that does not exist yet as unavailable, not as missing.</summary>
     public static Failure ToUnavailable(Failure failure, string keyspace = SystemKeyspaces.Sagas) =>

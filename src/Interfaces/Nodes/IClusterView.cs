@@ -76,6 +76,9 @@ public interface IClusterView
             Errors.Failure.NotApplied(Errors.ErrorCode.Unavailable, "this view cannot check replicas")
         );
 
+    /// <summary>Lets clients write to a new database that still waits for its nodes or its copies.</summary>
+    Task AllowWritesAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
     /// <summary>Collects garbage of all ranges now instead of at the next scheduled time.</summary>
     Task CollectGarbageAsync(CancellationToken cancellationToken);
 

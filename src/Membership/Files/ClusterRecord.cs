@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using GrainDb.Interfaces.Access;
 using GrainDb.Membership.Table;
 using GrainDb.Membership.Trust;
@@ -75,7 +76,12 @@ internal sealed record RegionClaim(string Region, string Node, Guid Id);
 /// <summary>What a group begins with.</summary>
 /// <param name="Record">Its first value.</param>
 /// <param name="FirstKey">The admin key that <c>init</c> gave out; null if the database exists.</param>
-internal sealed record FoundingFile(ClusterRecord Record, ApiKey? FirstKey);
+internal sealed record FoundingFile(ClusterRecord Record, ApiKey? FirstKey)
+{
+    /// <summary>The option <c>--nodes</c> of <c>init</c>; null without it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? AwaitedNodes { get; init; }
+}
 
 /// <summary>Where a node's cluster port is.</summary>
 /// <param name="Node">The node.</param>
@@ -94,7 +100,12 @@ internal sealed record NodeAddress(
 /// <summary>What a node is told when it joins.</summary>
 /// <param name="Founder">As in the <see cref="ClusterRecord"/>.</param>
 /// <param name="Region">Likewise.</param>
-internal sealed record Origin(string? Founder, string? Region = null);
+internal sealed record Origin(string? Founder, string? Region = null)
+{
+    /// <summary>As in the <see cref="FoundingFile"/>, which may be gone before the database exists.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? AwaitedNodes { get; init; }
+}
 
 /// <summary>The identity of a node's replica of the <see cref="ClusterRecord"/>.</summary>
 /// <param name="Id">Belongs to one set of files, and is never used again.</param>

@@ -30,7 +30,7 @@ public static class CommandLineParser
         {
             ["wal", ..] => ParseWal(args),
             ["recover", ..] => ParseRecovery([.. args]),
-            ["init", ..] => ParseFounding(args, isMigration: false, Settings.Data),
+            ["init", ..] => ParseFounding(args, isMigration: false, Settings.Data, Settings.Nodes),
             ["migrate-membership", ..] => ParseFounding(
                 args,
                 isMigration: true,

@@ -15,6 +15,9 @@ internal static class FoundingCommands
         var region = where.Settings.ContainsKey(Settings.Region.Key)
             ? ServerOptionsReader.Read(configuration, where.Settings, Settings.Region)
             : null;
+        int? nodes = where.Settings.ContainsKey(Settings.Nodes.Key)
+            ? ServerOptionsReader.Read(configuration, where.Settings, Settings.Nodes)
+            : null;
         if (isMigration)
             Founding.Migrate(
                 data,
@@ -24,6 +27,6 @@ internal static class FoundingCommands
                 region
             );
         else
-            Founding.Init(data, output, time);
+            Founding.Init(data, output, time, nodes);
     }
 }

@@ -20,7 +20,7 @@ public static class Usage
             {Options(SettingScope.Embedded)}
 
             One node per process:
-              graindb init [--data DIR]                       once: prepares a new database
+              graindb init [--data DIR] [--nodes N]           once: prepares a database, whose writes wait for N nodes
               graindb --node NAME --advertise HOST [options]  the first node, in that directory
               graindb --node NAME --advertise HOST --join HOST --token-file FILE [options]
               graindb --node NAME --region NAME [--witness] --advertise HOST --join HOST --token-file FILE [options]

@@ -226,6 +226,7 @@ public sealed class RealNodeContractTests : IDisposable
         await SendAsync($"POST /v1/ranges/{range}/checkpoint");
         await SendAsync("POST /v1/admin/checkpoint");
         await SendAsync("POST /v1/admin/gc");
+        await SendAsync("POST /v1/admin/allow-writes");
         await SendAsync("POST /v1/admin/replicas/check");
         await SendAsync($"POST /v1/ranges/{range}/split", """{"at":"f"}""");
         var job = await SendAsync("POST /v1/admin/backups", "{}", "id");

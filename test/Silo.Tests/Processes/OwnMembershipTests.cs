@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
 using GrainDb.Membership.Trust;
 using Xunit;
 
@@ -86,6 +87,56 @@ public sealed class OwnMembershipTests : IDisposable
                 ]
         )
             Assert.DoesNotContain(secret, logs, StringComparison.Ordinal);
+    }
+
+    [LongTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_new_database_refuses_writes_until_its_named_nodes_have_copies(bool isEndedByOperator)
+    {
+        var (a, b, c) = (new Ports(), new Ports(), new Ports());
+        using var http = new HttpClient { Timeout = Hanging.Limit };
+        await RunAsync(0, "init", "--nodes", "3");
+        await using var first = await ReadyAsync("a", a);
+        await using var second = await JoinAsync("b", b);
+        var transaction = JsonNode.Parse((await SendAsync("POST", "txn")).Body)!["id"];
+        const string put = """{"writes":[{"put":{"keyspace":"default","key":"k","value":"1"}}]}""";
+        (string, string, string?)[] writes =
+        [
+            ("PUT", "kv/default/k", "1"),
+            ("PUT", "kv/cache/k", "1"),
+            ("POST", "transact", put),
+            ("POST", $"txn/{transaction}/commit", put),
+            ("POST", "leases", """{"ttl":"10s"}"""),
+        ];
+        foreach (var (method, path, body) in writes)
+        {
+            var refusal = await SendAsync(method, path, body);
+            Assert.Matches("of the 3 nodes that init has named", refusal.Body);
+            Assert.Equal("notApplied", (string?)JsonNode.Parse(refusal.Body)!["outcome"]);
+        }
+
+        await RunAsync(0, "tokens", "create", "later", "--endpoint", b.Url);
+
+        await using var third = isEndedByOperator ? null : await JoinAsync("c", c);
+        if (isEndedByOperator)
+            Assert.Equal(HttpStatusCode.NoContent, (await SendAsync("POST", "admin/allow-writes")).Status);
+
+        await RunAsync(0, "put", "k", "1", "--endpoint", b.Url, "--timeout", "60s");
+        var ranges = JsonNode.Parse((await SendAsync("GET", "ranges")).Body)!["ranges"]!.AsArray();
+        if (!isEndedByOperator)
+            Assert.All(ranges, range => Assert.Equal(3, range!["replicas"]!.AsArray().Count));
+
+        Task<GrainDbProcess> JoinAsync(string node, Ports ports) =>
+            ReadyAsync(node, ports, "--join", $"127.0.0.1:{a.Cluster}", "--token-file", "data/join.token");
+
+        async Task<(HttpStatusCode Status, string Body)> SendAsync(string method, string path, string? json = null)
+        {
+            using var request = new HttpRequestMessage(new(method), new Uri($"{b.Url}/v1/{path}"));
+            request.Content = json is null ? null : new StringContent(json, null, "application/json");
+            using var answer = await http.SendAsync(request, Token);
+            return (answer.StatusCode, await answer.Content.ReadAsStringAsync(Token));
+        }
     }
 
     [LongFact]

@@ -38,6 +38,13 @@ internal sealed record CatalogRow(Guid DatabaseId, long NextRangeId, long RingVe
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long[]? SkippedFrom { get; init; }
 
+    /// <summary>
+    /// The number of nodes that <c>init</c> has named. Clients cannot write until those have joined, and the ranges
+    /// have their copies. Null from then on, and if none was named.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? AwaitedNodes { get; init; }
+
     public const long SkippedIds = 1_000_000;
 
     /// <summary>

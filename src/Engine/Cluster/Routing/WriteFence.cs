@@ -8,8 +8,9 @@ namespace GrainDb.Engine.Routing;
 /// raises a fence in its row, has every node refresh its view, and only then checks that the keyspaces are empty. A
 /// node acknowledges a write only if it has seen no fence since the write began. So each acknowledged write was applied
 /// before that check, which finds it.
+/// <para>It also refuses the writes of a new database that waits for its copies (<see cref="FirstCopies"/>).</para>
 /// </summary>
-internal readonly struct WriteFence(ICatalog catalog)
+internal readonly struct WriteFence(ICatalog catalog, bool awaitsCopies = true)
 {
     private const string Replacing = "a restore is replacing the keyspaces of the first start";
 
@@ -22,7 +23,7 @@ internal readonly struct WriteFence(ICatalog catalog)
             {
                 RetryAfter = TimeSpan.FromSeconds(1),
             }
-            : null;
+            : WithoutCopies(_before);
 
     /// <summary>The failure of a write that may have met the fence.</summary>
     public static Failure Doubt =>
@@ -33,10 +34,18 @@ internal readonly struct WriteFence(ICatalog catalog)
 
     /// <summary>Returns the result of the write, unless a fence rose meanwhile.</summary>
     public T Confirm<T>(T result)
-        where T : IFailable<T> =>
-        catalog.Current is { LastFence: { } last } now
-        && (now.IsFenced || (_before is not null && _before.LastFence != last))
-        && result.Failure is null or { Outcome: Outcome.Applied }
-            ? T.Failed(Doubt)
+        where T : IFailable<T>
+    {
+        if (catalog.Current is not { } now || result.Failure is not (null or { Outcome: Outcome.Applied }))
+            return result;
+        if (now.LastFence is { } last && (now.IsFenced || (_before is not null && _before.LastFence != last)))
+            return T.Failed(Doubt);
+
+        // A write that began before the node had any view could not be refused.
+        return _before is null && WithoutCopies(now) is { } waiting
+            ? T.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, waiting.Detail))
             : result;
+    }
+
+    private Failure? WithoutCopies(CatalogSnapshot? view) => awaitsCopies ? FirstCopies.CheckWrite(view) : null;
 }

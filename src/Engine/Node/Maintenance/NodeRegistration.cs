@@ -90,7 +90,11 @@ internal sealed partial class NodeRegistration(
                 ReplicationFactor = catalog.MetaRange.Replicas.Length,
             };
             await catalog.TryCreateAsync(
-                new CatalogRow(nodes.NewId(), CatalogRow.FirstRangeId, RingVersion: 0) { Regions = [node.Region] },
+                new CatalogRow(nodes.NewId(), CatalogRow.FirstRangeId, RingVersion: 0)
+                {
+                    Regions = [node.Region],
+                    AwaitedNodes = node.AwaitedNodes,
+                },
                 [
                     MetaChange.Put(
                         MetaRows.KeyspaceKey(SystemKeyspaces.Meta),

@@ -20,6 +20,9 @@ internal interface INodeSettings
 
     IReadOnlyList<string> BootstrapNodes { get; }
 
+    /// <summary>The <c>CatalogRow.AwaitedNodes</c> of a database that this node creates.</summary>
+    int? AwaitedNodes => null;
+
     string? HttpEndpoint => null;
 
     IdempotencyBounds Idempotency { get; }

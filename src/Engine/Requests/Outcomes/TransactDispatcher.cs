@@ -22,7 +22,10 @@ internal sealed class TransactDispatcher(CoordinatorContext context, ICatalog ca
     {
         if (OneRequestTransaction.Validate(request, context) is { } invalid)
             return TransactResult.Failed(invalid);
-        var (fence, writes) = (new WriteFence(catalog), request.Writes.Count > 0);
+
+        // API keys and join tokens must work before a new database has its copies, and each change of them is audited.
+        var fence = new WriteFence(catalog, awaitsCopies: request.Writes is not [{ Keyspace: SystemKeyspaces.Audit }]);
+        var writes = request.Writes.Count > 0;
         if (writes && fence.Refusal is { } fenced)
             return TransactResult.Failed(fenced);
         var budget = context.Budget(timeout);

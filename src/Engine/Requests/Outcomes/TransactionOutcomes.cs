@@ -39,7 +39,13 @@ internal sealed class TransactionOutcomes(
         CancellationToken cancellationToken
     )
     {
-        var fence = new WriteFence(catalog);
+        // Only a present view proves that no earlier request has committed the transaction through another node.
+        if (
+            FirstCopies.CheckWrite(catalog.Current) is not null
+            && FirstCopies.CheckWrite(await catalog.RefreshAsync(cancellationToken)) is { } waiting
+        )
+            return CommitResult.Failed(waiting);
+        var fence = new WriteFence(catalog, awaitsCopies: false);
         if (fence.Refusal is not null)
             // An earlier request may have committed it.
             return CommitResult.Failed(WriteFence.Doubt with { Transaction = transaction });

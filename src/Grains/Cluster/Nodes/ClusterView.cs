@@ -354,6 +354,12 @@ internal sealed partial class ClusterView(
         }
     }
 
+    public async Task AllowWritesAsync(CancellationToken cancellationToken)
+    {
+        while (await meta.RefreshAsync(cancellationToken) is { Catalog: { AwaitedNodes: not null } row } snapshot)
+            await meta.TryChangeAsync(snapshot, row with { AwaitedNodes = null }, [], cancellationToken);
+    }
+
     public Task CollectGarbageAsync(CancellationToken cancellationToken) =>
         CollectGarbageAndListPendingAsync(cancellationToken);
 

@@ -4,6 +4,7 @@ using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Partitions;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
@@ -177,6 +178,16 @@ internal sealed class DatabaseMembership(
             && await FinishKeyspaceAsync(SystemKeyspaces.CacheKeyspace, cancellationToken)
         )
             await RecordCacheAsync(cancellationToken);
+        if (catalog.Current is { Catalog: { HadCache: true, AwaitedNodes: not null } waiting } now && HasCopies(now))
+            await catalog.TryChangeAsync(now, waiting with { AwaitedNodes = null }, [], cancellationToken);
+    }
+
+    /// <summary>Whether the <see cref="FirstCopies"/> are there.</summary>
+    private static bool HasCopies(CatalogSnapshot snapshot)
+    {
+        var few = PlacementPlanner.FindFewReplicas(snapshot).ToHashSet(StringComparer.Ordinal);
+        return FirstCopies.HasNodes(snapshot)
+            && !snapshot.Ranges.Any(range => RangeStatusBuilder.LacksReplicas(snapshot, range, few));
     }
 
     /// <summary>Records that the cache keyspace was created once. From then on clients may delete it.</summary>
