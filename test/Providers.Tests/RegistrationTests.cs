@@ -14,6 +14,23 @@ namespace GrainDb.Providers.Tests;
 
 public sealed class RegistrationTests(Hosts hosts)
 {
+    [Fact]
+    public void A_part_with_another_version_than_Orleans_is_named_at_the_start()
+    {
+        Assert.Empty(hosts[Way.Network].GetRequiredService<Logged>().Find(9705));
+        using var host = Build(silo =>
+            Registration.VersionCheck.Add<GrainDbClient>(silo.UseGrainDbProviders(hosts.Connection).Services)
+        );
+
+        foreach (var validator in host.Services.GetServices<IConfigurationValidator>())
+            validator.ValidateConfiguration();
+
+        Assert.Matches(
+            @"GrainDb.Client has version [\d.]+, but the application runs on Orleans 10\.\d+\.\d+\. Add",
+            Assert.Single(host.Services.GetRequiredService<Logged>().Find(9705))
+        );
+    }
+
     [Fact, OnlyInCi]
     public async Task Configuration_alone_sets_up_a_silo_and_its_client()
     {

@@ -82,6 +82,7 @@ internal static class ProviderServices
             service.ServiceType == typeof(IReminderTable) && !service.IsKeyedService
         );
         services.AddReminders();
+        VersionCheck.Add<IReminderTable>(services);
         services.TryAddSingleton<Databases>();
         services.TryAddSingleton(host =>
         {

@@ -18,6 +18,7 @@ internal sealed partial class GrainDbGrainStorage(
     private readonly IActivatorProvider _activators = services.GetRequiredService<IActivatorProvider>();
     private readonly ILogger _logger = services.GetRequiredService<ILogger<GrainDbGrainStorage>>();
     private readonly ReadBackCheck _readBack = new(states, services.GetRequiredService<ILogger<GrainDbGrainStorage>>());
+    private readonly ParticipantCheck _participants = new(states, services.GetRequiredService<ILogger<GrainDbGrainStorage>>());
 
     public IRows Database => states.Table.Database;
 
@@ -86,7 +87,9 @@ internal sealed partial class GrainDbGrainStorage(
                 states.Encode(grainState.State),
                 Expected(grainState)
             );
-            _readBack.Sample(stateName, grainId, grainState.State, write.Value!.Value);
+            // A sample would report lost participants once more, with advice that does not help.
+            if (!_participants.FindsLoss(stateName, grainId, grainState.State, write.Value!.Value))
+                _readBack.Sample(stateName, grainId, grainState.State, write.Value.Value);
             grainState.ETag = await (
                 Subscriptions.Are(grainState.State)
                     ? WriteSubscriptionsAsync(stateName, grainId, grainState.State, write, cancellationToken)

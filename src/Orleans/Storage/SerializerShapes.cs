@@ -13,27 +13,34 @@ internal static class SerializerShapes
 {
     private const int MaxDepth = 3;
 
-    public static ValueShape? Find(object serializer, Type type) => Find(serializer, type, MaxDepth);
+    public static ValueShape? Find(object serializer, Type type) =>
+        FindSettings(serializer) switch
+        {
+            Newtonsoft.Json.JsonSerializerSettings settings => new NewtonsoftShape(type, settings, place: null),
+            JsonSerializerOptions options => SystemJsonShape.Of(options.GetTypeInfo(type)),
+            _ => null,
+        };
 
-    private static ValueShape? Find(object? holder, Type type, int depth)
+    /// <returns>The settings of Newtonsoft.Json, the options of System.Text.Json, or null.</returns>
+    public static object? FindSettings(object? holder, int depth = MaxDepth)
     {
         switch (holder)
         {
             case Newtonsoft.Json.JsonSerializerSettings settings:
-                return new NewtonsoftShape(type, settings, place: null);
+                return settings;
             case JsonSerializerOptions options:
                 options.MakeReadOnly(populateMissingResolver: true); // as its first use does
-                return SystemJsonShape.Of(options.GetTypeInfo(type));
+                return options;
             case IOptions<object> wrapped:
-                return Find(wrapped.Value, type, depth);
+                return FindSettings(wrapped.Value, depth);
             default:
                 return depth == 0
                     ? null
                     : holder
                         ?.GetType()
                         .GetFields(BindingFlags.Instance | BindingFlags.NonPublic)
-                        .Select(each => Find(each.GetValue(holder), type, depth - 1))
-                        .FirstOrDefault(shape => shape is not null);
+                        .Select(each => FindSettings(each.GetValue(holder), depth - 1))
+                        .FirstOrDefault(found => found is not null);
         }
     }
 }

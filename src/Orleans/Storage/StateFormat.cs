@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Compression;
+using System.Text.Json;
 using GrainDb.Client;
 using GrainDb.Client.Core.Queries;
 using GrainDb.Providers.Rows;
@@ -24,7 +25,17 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
             ? RowJson.MediaType
             : "application/octet-stream";
 
+    /// <summary>Null unless the serializer is Orleans' one for System.Text.Json, which loses participants.</summary>
+    private readonly Lazy<JsonSerializerOptions?> _forTransactions = new(() =>
+        serializer.GetType().FullName == "Orleans.Storage.SystemTextJsonGrainStorageSerializer"
+        && SerializerShapes.FindSettings(serializer) is JsonSerializerOptions options
+            ? TransactionRecords.WithParticipants(options)
+            : null
+    );
+
     public RowTable Table => table;
+
+    public string SerializerName => serializer.GetType().Name;
 
     public bool IsJson => _mediaType == RowJson.MediaType;
 
@@ -50,7 +61,7 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
     /// <summary>The beginning of the keys of all grains of a type.</summary>
     public string PrefixOf(GrainType type) => $"{table.Root}{RowKey.Part(type.AsSpan())}/";
 
-    public Blob Encode<T>(T state) => new(serializer.Serialize(state).ToMemory(), _mediaType);
+    public Blob Encode<T>(T state) => new(Serialize(state).ToMemory(), _mediaType);
 
     /// <summary>Reads a value back before it is stored.</summary>
     /// <returns>A sentence that names what the serializer loses; null if it loses nothing.</returns>
@@ -74,10 +85,20 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
     {
         // A person has repaired the state in an editor. The bytes of another serializer can look like a mark.
         if (IsJson && JsonEncoding.FindMark(value.Bytes.Span) is not null)
-            return serializer.Deserialize<T>(new BinaryData(JsonEncoding.ToUtf8(value.Bytes.ToArray())));
+            return Deserialize<T>(new BinaryData(JsonEncoding.ToUtf8(value.Bytes.ToArray())));
         if (value.MediaType != Compressed)
-            return serializer.Deserialize<T>(value.Bytes);
+            return Deserialize<T>(new BinaryData(value.Bytes));
         using var packed = new GZipStream(new MemoryStream(value.Bytes.ToArray()), CompressionMode.Decompress);
-        return serializer.Deserialize<T>(BinaryData.FromStream(packed));
+        return Deserialize<T>(BinaryData.FromStream(packed));
     }
+
+    private BinaryData Serialize<T>(T state) =>
+        TransactionRecords.Is<T>() && _forTransactions.Value is { } options
+            ? BinaryData.FromObjectAsJson(state, options)
+            : serializer.Serialize(state);
+
+    private T? Deserialize<T>(BinaryData stored) =>
+        TransactionRecords.Is<T>() && _forTransactions.Value is { } options
+            ? stored.ToObjectFromJson<T>(options)
+            : serializer.Deserialize<T>(stored);
 }

@@ -90,6 +90,7 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
     private static OptionsBuilder<GrainDbStreamOptions> AddOptions(IServiceCollection services, string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
+        VersionCheck.Add<IQueueAdapter>(services);
         services.TryAddSingleton<Databases>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, SubscriberCalls>());
         services.TryAddKeyedSingleton<ISkippedEvents>(name, (host, _) =>

@@ -56,7 +56,9 @@ builder.UseOrleans(silo =>
     if (!settings.GetValue<bool>("Faults"))
         return;
 
-    if (!hasEvents)
+    if (settings.GetValue<bool>("Transactions"))
+        Purse.AddStorages(silo);
+    else if (!hasEvents)
         silo.AddGrainDbStreams(Counter.Streams, options => options.ConnectionString = connection);
     silo.Configure<ReminderOptions>(options =>
             (options.MinimumReminderPeriod, options.RefreshReminderListPeriod) = (
@@ -129,6 +131,9 @@ app.MapPost("/accounts/{id}/{amount:long}", (string id, long amount, int times) 
     AnswerAsync(grains.GetGrain<IAccount>(id).DepositAsync(amount, times))
 );
 app.MapGet("/accounts/{id}", (string id) => AnswerAsync(grains.GetGrain<IAccount>(id).ReadAsync()));
+app.Map("/transfers/{kind}/{pair:int}/{amount:long}", (string kind, int pair, long amount) =>
+    AnswerAsync(Purse.TransferAsync(app.Services, kind, pair, amount))
+);
 using var load = new Load(grains, settings);
 app.MapPost("/load/{work}", load.RunAsync);
 app.MapPost("/appends", load.AppendAsync);
