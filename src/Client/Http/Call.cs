@@ -45,8 +45,14 @@ internal sealed class Call
     /// <summary>Whether <see cref="LeaderOf"/> is its only key, or where it begins to read many.</summary>
     public KeyRole KeyRole { get; private set; }
 
-    /// <summary>Whether it has asked for its page as a <see cref="Wire.RowFrame"/>.</summary>
+    /// <summary>Whether its page may come as a <see cref="Wire.RowFrame"/>.</summary>
     public bool AcceptsRows { get; private set; }
+
+    /// <summary>
+    /// Whether a frame has arrived damaged, so that further attempts ask for JSON. A gateway that takes every body for
+    /// text damages each frame.
+    /// </summary>
+    public bool HadDamagedRows { get; set; }
 
     /// <summary>Whether it may share a request with other calls.</summary>
     public bool MayShare { get; set; }
@@ -211,7 +217,7 @@ internal sealed class Call
     public Call AcceptingRows()
     {
         AcceptsRows = true;
-        return With("Accept", $"{RowFormat.MediaType}, application/json;q=0.9");
+        return this;
     }
 
     public Call At(EventualLevel? level) =>
@@ -283,6 +289,8 @@ internal sealed class Call
     {
         foreach (var (name, value) in _headers)
             write(to, name, value);
+        if (AcceptsRows)
+            write(to, "Accept", HadDamagedRows ? "application/json" : $"{RowFormat.MediaType}, application/json;q=0.9");
         write(to, "GrainDb-Timeout", Durations.Format(limit));
         if (NotAfter is not null)
             write(to, "GrainDb-Not-After", NotAfter);

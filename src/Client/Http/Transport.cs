@@ -288,8 +288,11 @@ internal sealed class Transport : IDisposable
                     ending.Token
                 );
                 answer = await Answer.ReadAsync(response, ending.Token);
-                if (call.AcceptsRows)
+                if (call.AcceptsRows && answer.Failure is null)
+                {
                     answer = answer.OpenRows(endpoint);
+                    call.HadDamagedRows |= answer.Failure is not null;
+                }
             }
             answer = Note(endpoint, answer);
             call.Session?.Advance(answer);

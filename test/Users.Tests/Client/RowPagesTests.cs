@@ -100,6 +100,32 @@ public sealed class RowPagesTests(ClusterFixture fixture)
         }
     }
 
+    [Fact]
+    public async Task Behind_a_gateway_that_takes_bodies_for_text_pages_come_as_JSON()
+    {
+        var value = new Blob(new byte[] { 0xFF, 0xFE }, "application/octet-stream");
+        await fixture.Client.Keyspace("default").PutAsync("gateway/blob", value, cancellationToken: Ending);
+        await fixture.Client.Keyspace<Order>("default").PutAsync("gateway-order", new("Zoë", 2), null, Ending);
+        using var handler = new WatchedHandler();
+        handler.Around = async (_, send) =>
+        {
+            var response = await send();
+            var type = response.Content.Headers.ContentType;
+            var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(Ending));
+            response.Content = new StringContent(text, Encoding.UTF8, type);
+            return response;
+        };
+        using var client = new GrainDbClient(
+            new Transport(ClusterFixture.OptionsFor(fixture.Cluster), handler, TimeProvider.System)
+        );
+        var (blobs, range) = (client.Keyspace("default"), KeyRange.Prefix("gateway/"));
+
+        Assert.Equal(value, Assert.Single(await blobs.ScanAsync(range).ToListAsync(Ending)).Value);
+        Assert.Equal(value, Assert.Single((await blobs.ScanPageAsync(range, 2, null, Ending)).Items).Value);
+        var matches = await client.Keyspace<Order>("default").Query("gateway-").PageAsync(2, cancellationToken: Ending);
+        Assert.Equal("Zoë", Assert.Single(matches.Items).Value.Customer);
+    }
+
     private static Task<WebApplication> ServeAsync(byte[] body, int announced) =>
         StubServer.StartAsync(async context =>
         {
