@@ -345,6 +345,18 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         Key prefix = default,
         string? from = null,
         CancellationToken cancellationToken = default
+    ) => WatchWithProgressAsync(prefix, from, cancellationToken).Select(next => next.Change).OfType<Change<T>>();
+
+    /// <summary>
+    /// Follows the changes as <see cref="WatchAsync"/> does, and also gives a newer cursor about every five seconds
+    /// while nothing changes. A program that stores each cursor can continue after a restart, however long ago the
+    /// last change was. A cursor comes only after all changes before it.
+    /// </summary>
+    /// <inheritdoc cref="WatchAsync"/>
+    public IAsyncEnumerable<WatchEvent<T>> WatchWithProgressAsync(
+        Key prefix = default,
+        string? from = null,
+        CancellationToken cancellationToken = default
     ) => ChangeFeed.ReadAsync(_transport, this, prefix, from, cancellationToken);
 
     /// <summary>The first twelve hex digits of a version are the milliseconds of its commit.</summary>

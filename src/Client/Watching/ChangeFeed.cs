@@ -16,7 +16,7 @@ internal static class ChangeFeed
     /// <param name="prefix">Of the keys.</param>
     /// <param name="cursor">Position after which the first change comes; null for now.</param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
-    public static async IAsyncEnumerable<Change<T>> ReadAsync<T>(
+    public static async IAsyncEnumerable<WatchEvent<T>> ReadAsync<T>(
         Transport transport,
         Keyspace<T> keyspace,
         Key prefix,
@@ -46,8 +46,7 @@ internal static class ChangeFeed
                         attempts = 0;
                         // Also of progress: it can be far ahead of the last change, which may be forgotten one day.
                         cursor = next.Id;
-                        if (next.Name != Progress)
-                            yield return ToChange(next, keyspace.Format);
+                        yield return new(next.Name == Progress ? null : ToChange(next, keyspace.Format), cursor);
                     }
                 }
 

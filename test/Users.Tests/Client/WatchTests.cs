@@ -25,6 +25,29 @@ public sealed class WatchTests(ClusterFixture fixture)
         Assert.Equal(changes[1].Cursor, again.Cursor);
     }
 
+    [Fact, OnlyInCi]
+    public async Task Progress_comes_after_the_earlier_changes_and_a_watch_continues_from_it()
+    {
+        var from = await _texts.PutAsync("quiet", "", cancellationToken: Ending);
+        await _texts.PutAsync("quiet/a", "1", cancellationToken: Ending);
+        var elsewhere = await _texts.PutAsync("quiet", "", cancellationToken: Ending);
+        var events = new List<WatchEvent<Blob>>();
+
+        // A cursor begins with its timestamp.
+        await foreach (var next in _texts.WatchWithProgressAsync("quiet/", from, Ending))
+        {
+            events.Add(next);
+            if (string.CompareOrdinal(next.Cursor, elsewhere) >= 0)
+                break;
+        }
+
+        var changed = Assert.Single(events, next => next.Change is not null);
+        Assert.Equal(("quiet/a", changed.Cursor), (changed.Change!.Key.ToString(), changed.Change.Cursor));
+        Assert.Null(events[^1].Change);
+        await _texts.PutAsync("quiet/b", "2", cancellationToken: Ending);
+        Assert.Equal("quiet/b", (await _texts.WatchAsync("quiet/", events[^1].Cursor, Ending).FirstAsync(Ending)).Key);
+    }
+
     [Fact]
     public async Task An_expiry_is_a_delete_for_a_waiting_watch_and_for_one_that_continues()
     {
