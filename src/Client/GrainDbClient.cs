@@ -236,13 +236,16 @@ public sealed class GrainDbClient : IDisposable
             mediaType: "application/json"
         );
         var answer = await _transport.SendAsync(call.Named("create", name), cancellationToken);
-        if (answer.Failure?.Code == Failure.KeyspaceExists)
+        if (answer.Failure?.Code is Failure.KeyspaceExists or Failure.Forbidden)
         {
-            // The server also refuses if only settings differ, which an operator may have changed.
+            // The server also refuses if only settings differ, which an operator may have changed. A key that is no
+            // operator's then gets forbidden, and from nodes before 0.7.0 it always does.
             var existing = await _transport.SendAsync(
                 Call.Harmless(HttpMethod.Get, call.Path).Named("describe", name),
                 cancellationToken
             );
+            if (existing.Failure is not null && answer.Failure.Code == Failure.Forbidden)
+                answer.Require();
             if (
                 existing.Read(WireJson.Default.KeyspaceDocument)
                 == new KeyspaceDocument(policy is null ? "strong" : "eventual", policy)

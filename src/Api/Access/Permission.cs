@@ -53,8 +53,8 @@ internal sealed record Permission(Role Role)
     public bool IsOpen { get; init; }
 
     /// <summary>
-    /// Whether keys that it does not admit reach the handler too, to repeat what is done already. The handler must ask
-    /// <see cref="Admits"/>, and change nothing for them.
+    /// Whether keys that it does not admit reach the handler too, to repeat what is done already. The handler must
+    /// change nothing for them (<see cref="Repetition"/>).
     /// </summary>
     public bool AllowsRepetition { get; init; }
 

@@ -41,9 +41,10 @@ internal static class KeyspaceRoutes
             .WithErrors([.. Calls, ErrorCode.KeyspaceNotFound]);
         group
             .MapPut("/{name}", api.PutAsync)
+            .Needs(Repetition.Declarer)
             .WithName("putKeyspace")
             .WithSummary("Create a keyspace")
-            .WithDescription("Creates a keyspace and its ranges.")
+            .WithDescription("Creates a keyspace and its ranges. Every API key that sees a keyspace can repeat its configuration.")
             .WithPath("name", $"The name. It must be {KeyspaceName.Rule}.")
             .WithJsonBody(typeof(KeyspaceBody), required: false)
             .WithIdempotency()

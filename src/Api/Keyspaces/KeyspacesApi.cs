@@ -44,13 +44,15 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
 
     public async Task<Results<Created<KeyspaceView>, Ok<KeyspaceView>>> PutAsync(string name, HttpContext context)
     {
+        if (Repetition.RepeaterOf(context) is { } caller)
+            return TypedResults.Ok(await Repetition.RequireAsync("keyspace", () => FindSameAsync(name, caller, context)));
+
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);
         var idempotencyKey = IdempotencyKey.Read(context);
         var bytes = await JsonBody.ReadOptionalBytesAsync(context, options.MaxRequestBytes);
-        var body = bytes.Length == 0 ? new KeyspaceBody() : JsonBody.Parse(bytes, KeyspaceJson.Default.KeyspaceBody);
         var stamp = RequestHash.Stamp(idempotencyKey, "PUT /v1/keyspaces", name, bytes);
-        var change = await catalog.CreateAsync(KeyspaceBinder.Bind(name, body), stamp, deadline.Token);
+        var change = await catalog.CreateAsync(Bind(name, bytes), stamp, deadline.Token);
         IdempotencyKey.SetReplay(context.Response.Headers, change.IsRepeated);
         return change.Created
             ? TypedResults.Created($"/v1/keyspaces/{change.Keyspace.Name}", KeyspaceView.Of(change.Keyspace))
@@ -101,27 +103,54 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
         return TypedResults.NoContent();
     }
 
-    /// <summary>Split keys and prefixes are keys, so a caller sees only those in its scopes.</summary>
-    private static KeyspaceView ViewFor(Caller? caller, KeyspaceDescriptor keyspace) =>
-        KeyspaceView.Of(
-            caller is null
-                ? keyspace
-                : keyspace with
-                {
-                    SplitKeys = [.. keyspace.SplitKeys.Where(key => caller.Covers(keyspace.Name, key))],
-                    Regions = keyspace.Regions is { } regions
-                        ? regions with
-                        {
-                            Rules =
-                            [
-                                .. regions.Rules.Where(rule =>
-                                    caller.Covers(keyspace.Name, Encoding.UTF8.GetBytes(rule.Prefix))
-                                ),
-                            ],
-                        }
-                        : null,
-                }
+    /// <summary>
+    /// Asks the catalog, and not this node's view of it, which may still have a keyspace that has been deleted.
+    /// </summary>
+    private async Task<KeyspaceView?> FindSameAsync(string name, Caller caller, HttpContext context)
+    {
+        QueryParameters.Read(context);
+        caller.RequireKeyspace(name);
+        using var deadline = Deadline.Start(context);
+        var requested = Bind(name, await JsonBody.ReadOptionalBytesAsync(context, options.MaxRequestBytes));
+
+        // Otherwise the answer would confirm a guess at keys outside the caller's scopes.
+        var visible = VisibleTo(caller, requested);
+        if (
+            visible.SplitKeys.Count != requested.SplitKeys.Count
+            || visible.Regions?.Rules.Count != requested.Regions?.Rules.Count
+        )
+            return null;
+        return await catalog.GetAsync(name, deadline.Token) is { } existing && catalog.Repeats(requested, existing)
+            ? ViewFor(caller, existing)
+            : null;
+    }
+
+    private static KeyspaceDescriptor Bind(string name, byte[] body) =>
+        KeyspaceBinder.Bind(
+            name,
+            body.Length == 0 ? new KeyspaceBody() : JsonBody.Parse(body, KeyspaceJson.Default.KeyspaceBody)
         );
+
+    private static KeyspaceView ViewFor(Caller? caller, KeyspaceDescriptor keyspace) =>
+        KeyspaceView.Of(caller is null ? keyspace : VisibleTo(caller, keyspace));
+
+    /// <summary>Split keys and prefixes are keys, so a caller sees only those in its scopes.</summary>
+    private static KeyspaceDescriptor VisibleTo(Caller caller, KeyspaceDescriptor keyspace) =>
+        keyspace with
+        {
+            SplitKeys = [.. keyspace.SplitKeys.Where(key => caller.Covers(keyspace.Name, key))],
+            Regions = keyspace.Regions is { } regions
+                ? regions with
+                {
+                    Rules =
+                    [
+                        .. regions.Rules.Where(rule =>
+                            caller.Covers(keyspace.Name, Encoding.UTF8.GetBytes(rule.Prefix))
+                        ),
+                    ],
+                }
+                : null,
+        };
 
     private static GrainDbException NotFound(string name) =>
         BadInput.Of(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{QueryParameters.Shorten(name)}'.");

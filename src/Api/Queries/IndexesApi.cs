@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using GrainDb.Api.Access;
-using GrainDb.Api.Errors;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
@@ -21,8 +20,6 @@ internal sealed class IndexesApi(IIndexes indexes)
 {
     private const string NameText = "Name of the index, with the rules of a keyspace's name.";
     private const string Repeatable = "you can repeat the request without it.";
-
-    private static readonly Permission Creator = Permission.Operator with { AllowsRepetition = true };
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -48,7 +45,7 @@ internal sealed class IndexesApi(IIndexes indexes)
             .WithErrors(ErrorCode.IndexNotFound);
         group
             .MapPut("/indexes/{index}", PutAsync)
-            .Needs(Creator)
+            .Needs(Repetition.Declarer)
             .WithName("createIndex")
             .WithSummary("Create an index")
             .WithDescription(
@@ -130,32 +127,18 @@ internal sealed class IndexesApi(IIndexes indexes)
         return QueryBinder.BindIndex(index, await JsonBody.ReadBytesAsync(context, QueryLimits.MaxDefinitionBytes));
     }
 
-    /// <summary>An application declares its indexes at each start, and should not need an operator's key.</summary>
-    private async Task<IndexStatus> RepeatAsync(string name, string index, Caller caller, HttpContext context)
-    {
-        try
+    private Task<IndexStatus> RepeatAsync(string name, string index, Caller caller, HttpContext context) =>
+        Repetition.RequireAsync("index", async () =>
         {
             using var deadline = Begin(name, context);
             var requested = await BindAsync(index, context);
             var existing = await FindAsync(indexes, name, index, caller, deadline);
-            if (indexes.Repeats(requested, existing.Definition))
-                return existing;
-        }
-        catch (GrainDbException refusal)
-            when (ErrorTable.Of(refusal.Failure.Code).Status < StatusCodes.Status500InternalServerError)
-        {
-            // Whatever is wrong with it, it repeats nothing.
-        }
-
-        throw BadInput.Of(
-            ErrorCode.Forbidden,
-            "A new index needs an API key with the role operator. This key can only repeat a definition that it sees."
-        );
-    }
+            return indexes.Repeats(requested, existing.Definition) ? existing : null;
+        });
 
     private async Task PutAsync(string name, string index, HttpContext context)
     {
-        if (Caller.Of(context) is { } caller && !Creator.Admits(caller.Key))
+        if (Repetition.RepeaterOf(context) is { } caller)
         {
             await WriteAsync(context, await RepeatAsync(name, index, caller, context));
             return;

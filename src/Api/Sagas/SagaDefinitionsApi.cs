@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
@@ -13,6 +14,12 @@ internal sealed class SagaDefinitionsApi(ISagaStore sagas, ApiOptions options)
 
     public async ValueTask<Failure?> PutAsync(HttpContext context)
     {
+        if (Repetition.RepeaterOf(context) is { } caller)
+        {
+            await WriteAsync(context, await Repetition.RequireAsync("saga definition", () => FindSameAsync(caller, context)));
+            return null;
+        }
+
         QueryParameters.Read(context);
         var (name, version) = (SagaRequest.Route(context, SagaRequest.NameParameter), SagaRequest.ReadVersion(context));
         var headers = context.Request.Headers;
@@ -85,6 +92,20 @@ internal sealed class SagaDefinitionsApi(ISagaStore sagas, ApiOptions options)
         writer.Json.WriteEndObject();
         await writer.FlushAsync();
         return null;
+    }
+
+    private async Task<StoredSagaDefinition?> FindSameAsync(Caller caller, HttpContext context)
+    {
+        if (!Permission.Reader.Admits(caller.Key))
+            return null;
+        QueryParameters.Read(context);
+        var (name, version) = (SagaRequest.Route(context, SagaRequest.NameParameter), SagaRequest.ReadVersion(context));
+        var body = await SagaRequest.ReadBodyAsync(context, options.MaxRequestBytes, isRequired: true);
+        var timeout = KeyRequest.ReadTimeout(context.Request.Headers);
+        var stored = await sagas.FindDefinitionAsync(name, version, timeout, context.RequestAborted);
+        if (stored.Failure is not null)
+            throw new GrainDbException(stored.Failure);
+        return sagas.Repeats(body, stored.Definition!) ? stored.Definition : null;
     }
 
     private static async Task WriteAsync(HttpContext context, StoredSagaDefinition definition)

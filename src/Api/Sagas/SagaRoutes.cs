@@ -53,10 +53,12 @@ internal static class SagaRoutes
             .Map("PUT", Definition, operations.Endpoint("saga_definition_put", definitions.PutAsync))
             .Described()
             .OfDefinition()
+            .Needs(Repetition.Declarer)
             .WithName("putSagaDefinition")
             .WithSummary("Store a saga definition")
             .WithDescription(
                 "A stored definition never changes; store a changed one as a new version. "
+                    + "Every API key that can read a definition can repeat it. "
                     + "The JSON is checked first, then the steps, then the services. "
                     + "An error lists everything that the first failed check found. "
                     + "In the input of a step, strings like $.id, $.input.x[0].y, $.steps.name.x or $.signals.name.x "

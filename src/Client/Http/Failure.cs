@@ -15,6 +15,7 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
     public const string IndexNotReady = "index_not_ready";
     public const string Overloaded = "overloaded";
     public const string KeyNotFound = "key_not_found";
+    public const string Forbidden = "forbidden";
     public const string KeyspaceExists = "keyspace_exists";
     public const string VersionMismatch = "version_mismatch";
     public const string OutcomeUnknown = "outcome_unknown";

@@ -168,6 +168,11 @@ internal sealed class SagaStore(
         CancellationToken cancellationToken
     ) => definitions.PutAsync(name, version, definition, idempotency, timeout, cancellationToken);
 
+    public bool Repeats(ReadOnlyMemory<byte> requested, StoredSagaDefinition existing) =>
+        requested.Length <= SagaLimits.MaxDocumentBytes
+        && SagaDefinitionJson.Read(existing.Name, existing.Version, requested.Span, out _) is { } definition
+        && SagaDefinitionJson.HashOf(SagaDefinitionJson.Encode(definition)) == existing.Hash;
+
     public Task<SagaDefinitionAnswer> FindDefinitionAsync(
         string name,
         int version,

@@ -72,6 +72,9 @@ public interface IKeyspaceCatalog
         CancellationToken cancellationToken
     );
 
+    /// <summary>Whether a creation would only repeat the configuration of a keyspace that exists.</summary>
+    bool Repeats(KeyspaceDescriptor requested, KeyspaceDescriptor existing) => false;
+
     /// <summary>Changes retention, default isolation, replication factor, regions, split keys or backups.</summary>
     /// <param name="name">The keyspace.</param>
     /// <param name="patch">The change.</param>

@@ -93,6 +93,9 @@ public interface ISagaStore
         CancellationToken cancellationToken
     );
 
+    /// <summary>Whether storing this JSON would only repeat a definition that exists.</summary>
+    bool Repeats(ReadOnlyMemory<byte> requested, StoredSagaDefinition existing) => false;
+
     /// <summary>
     /// Reads a definition; fails with <see cref="Errors.ErrorCode.SagaDefinitionNotFound"/> when there is none.
     /// </summary>

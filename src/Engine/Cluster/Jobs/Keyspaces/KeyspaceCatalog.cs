@@ -54,6 +54,9 @@ internal sealed class KeyspaceCatalog(
     public async Task<KeyspaceDescriptor?> GetAsync(string name, CancellationToken cancellationToken) =>
         (await catalog.RefreshAsync(cancellationToken)).FindActive(name)?.Keyspace;
 
+    public bool Repeats(KeyspaceDescriptor requested, KeyspaceDescriptor existing) =>
+        KeyspaceRules.Check(requested) is null && KeyspaceRules.SameConfiguration(existing, requested);
+
     /// <remarks>
     /// The nodes make replicas only for the data directories that are in the very view in which the keyspace is still
     /// being created. A node that lost its disk and registered before that view makes them anew, which is safe since
