@@ -11,7 +11,7 @@ using Xunit;
 
 namespace GrainDb.Providers.Tests;
 
-/// <summary>After a crash, Orleans finishes a transaction only if its participants come back from the storage.</summary>
+/// <summary>After a crash, Orleans finishes a transaction only if it can read its participants.</summary>
 public sealed class TransactionRecordTests(Hosts hosts)
 {
     private IServiceProvider Silo => hosts[Way.OwnNode];
@@ -81,7 +81,10 @@ public sealed class TransactionRecordTests(Hosts hosts)
 
     private static GrainId NewGrain() => GrainId.Create("page", NewName());
 
-    private static void AssertSameParticipants(TransactionalStateRecord<Note> left, TransactionalStateRecord<Note> right)
+    private static void AssertSameParticipants(
+        TransactionalStateRecord<Note> left,
+        TransactionalStateRecord<Note> right
+    )
     {
         Assert.Equal(left.PendingStates[0].TransactionManager, right.PendingStates[0].TransactionManager);
         Assert.Equal(

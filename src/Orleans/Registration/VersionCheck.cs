@@ -18,7 +18,9 @@ internal static partial class VersionCheck
 
     /// <summary>All releases of Orleans 10 have the same assembly version. A plus sign precedes the commit.</summary>
     private static string? VersionOf(Type type) =>
-        type.Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+', ' ')[0]
+        type
+            .Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+            ?.InformationalVersion.Split('+', ' ')[0]
             .TrimEnd('.');
 
     [LoggerMessage(

@@ -18,7 +18,10 @@ internal sealed partial class GrainDbGrainStorage(
     private readonly IActivatorProvider _activators = services.GetRequiredService<IActivatorProvider>();
     private readonly ILogger _logger = services.GetRequiredService<ILogger<GrainDbGrainStorage>>();
     private readonly ReadBackCheck _readBack = new(states, services.GetRequiredService<ILogger<GrainDbGrainStorage>>());
-    private readonly ParticipantCheck _participants = new(states, services.GetRequiredService<ILogger<GrainDbGrainStorage>>());
+    private readonly ParticipantCheck _participants = new(
+        states,
+        services.GetRequiredService<ILogger<GrainDbGrainStorage>>()
+    );
 
     public IRows Database => states.Table.Database;
 

@@ -15,7 +15,9 @@ public sealed class TransactionsUnderKillsTests(ITestOutputHelper output) : IAsy
     private readonly OwnNodeSilos _cluster = new();
     private readonly Pair[] _pairs =
     [
-        .. Purse.Kinds.SelectMany(kind => Enumerable.Range(0, PairsOfEachKind).Select(number => new Pair(kind, number))),
+        .. Purse.Kinds.SelectMany(kind =>
+            Enumerable.Range(0, PairsOfEachKind).Select(number => new Pair(kind, number))
+        ),
     ];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -48,7 +50,7 @@ public sealed class TransactionsUnderKillsTests(ITestOutputHelper output) : IAsy
         {
             var balances = await _cluster.GetAsync<long[]>(UrlOf(pair, amount: 0));
             var (paid, received) = (-balances[0], balances[1]);
-            var line = $"{pair.Kind} {pair.Number}: {paid} paid, {received} received, {pair.Confirmed} of {pair.Sent} confirmed";
+            var line = $"{pair}: {paid} paid, {received} received";
             output.WriteLine(line);
             if (paid != received || paid < pair.Confirmed || paid > pair.Sent)
                 wrong.Add(line);

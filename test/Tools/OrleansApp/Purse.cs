@@ -39,9 +39,8 @@ public abstract class Purse(ITransactionalState<Balance> balance) : Grain, IPurs
         var grains = silo.GetRequiredService<IGrainFactory>();
         long[] balances = [];
         await silo.GetRequiredService<ITransactionClient>()
-            .RunTransaction(
-                TransactionOption.Create,
-                async Task () => balances = [await Of("payer").AddAsync(-amount), await Of("payee").AddAsync(amount)]
+            .RunTransaction(TransactionOption.Create, async Task () =>
+                balances = [await Of("payer").AddAsync(-amount), await Of("payee").AddAsync(amount)]
             );
         return balances;
 
@@ -52,12 +51,14 @@ public abstract class Purse(ITransactionalState<Balance> balance) : Grain, IPurs
 }
 
 [Reentrant]
-public sealed class NewtonsoftPurse([TransactionalState("sum", nameof(NewtonsoftPurse))] ITransactionalState<Balance> sum)
-    : Purse(sum);
+public sealed class NewtonsoftPurse(
+    [TransactionalState("sum", nameof(NewtonsoftPurse))] ITransactionalState<Balance> sum
+) : Purse(sum);
 
 [Reentrant]
-public sealed class SystemTextPurse([TransactionalState("sum", nameof(SystemTextPurse))] ITransactionalState<Balance> sum)
-    : Purse(sum);
+public sealed class SystemTextPurse(
+    [TransactionalState("sum", nameof(SystemTextPurse))] ITransactionalState<Balance> sum
+) : Purse(sum);
 
 [Reentrant]
 public sealed class BinaryPurse([TransactionalState("sum", nameof(BinaryPurse))] ITransactionalState<Balance> sum)
