@@ -12,7 +12,7 @@ pages=(
     src/Client/README.md
     docs/{keys,transactions,consistency,queries,changes}.md
     docs/{leases,sagas,saga-steps,eventual,regions,homes}.md
-    src/{Orleans,EventSourcing,Server}/README.md
+    src/{Orleans,EventSourcing,Server,DataProtection}/README.md
     docs/reference/{http,idempotency-keys,queries,sagas}.md
 )
 [ $# = 0 ] || pages=("$@")
@@ -45,7 +45,7 @@ build() { # one program for all pages, whose argument chooses the page
         echo '<InvariantGlobalization>true</InvariantGlobalization><NuGetAudit>false</NuGetAudit>'
         echo '<RunAnalyzers>false</RunAnalyzers><StaticWebAssetsEnabled>false</StaticWebAssetsEnabled>'
         echo '</PropertyGroup><ItemGroup>'
-        for project in "$root"/src/{Client,Server,Orleans,Streaming,EventSourcing,Testing}/*.csproj; do
+        for project in "$root"/src/{Client,DataProtection,Server,Orleans,Streaming,EventSourcing,Testing}/*.csproj; do
             echo "<ProjectReference Include=\"$project\" />"
         done
         echo '<PackageReference Include="Microsoft.Orleans.Server" />'

@@ -1,3 +1,4 @@
+using GrainDb.Client.Core;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Providers.Rows;
@@ -78,6 +79,7 @@ public static class GrainDbSilo
         // Nodes find each other by this name, so no later setting may replace it.
         services.PostConfigure<SiloOptions>(named => named.SiloName = node.Name);
         services.AddSingleton<IOwnNodeRows, NodeRows>();
+        services.AddSingleton<IPlainValues, NodeValues>();
         services.AddPart<UserGrains>();
         services.AddSingleton<IConfigureGrainContextProvider>(provider => provider.GetRequiredService<UserGrains>());
         services.AddSingleton(provider =>
