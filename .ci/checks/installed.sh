@@ -112,6 +112,9 @@ timeout "$hanging_seconds" dotnet run --no-build >"$scratch/silo.log" 2>&1 ||
 line=$(sed -n 's|.*// prints: ||p' Program.cs)
 grep -F -- "${line:?}" "$scratch/silo.log" || fail "the example of GrainDb.Server did not print '$line'"
 
+echo "--- GrainDb.Server beside Swashbuckle, after $SECONDS s"
+"$root/.ci/checks/swashbuckle.sh"
+
 echo "--- GrainDb.Orleans, after $SECONDS s"
 visit() { # number
     start door "bin/Debug/net10.0/$(basename "$PWD")"

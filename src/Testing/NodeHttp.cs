@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using GrainDb.Api;
 using GrainDb.Server.Hosting;
-using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -27,11 +25,9 @@ internal sealed class NodeHttp : IAsyncDisposable
                 kestrel.Listen(node.EndPoint, listen => listen.Use(next => connection => ServeAsync(next, connection)))
             );
         builder.Services.AddRouting();
-        builder.Services.AddGrainDbApi(LoopbackHttp.OptionsOf(node.Silo.ServiceProvider));
-        builder.Services.AddServicesOfNode(node.Silo.ServiceProvider);
-        builder.Services.AddSingleton(NodeReadiness.Of(node.Silo.ServiceProvider));
+        NodeApi.Add(builder.Services, node.Silo.ServiceProvider);
         _application = builder.Build();
-        _application.MapGrainDbApi().MapLiveAndReady();
+        NodeApi.Map(_application);
     }
 
     /// <exception cref="IOException">The node's port is taken.</exception>

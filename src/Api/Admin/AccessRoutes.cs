@@ -4,7 +4,6 @@ using GrainDb.Api.OpenApi;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Admin;
 
@@ -59,7 +58,7 @@ internal static class AccessRoutes
             .WithQuery(
                 "limit",
                 $"Most entries of a page, 1 to {AuditApi.MaxLimit}; {AuditApi.DefaultLimit} by default.",
-                JsonSchemaType.Integer
+                ParameterType.Integer
             )
             .WithAnswer(StatusCodes.Status200OK, "A page of entries.", typeof(AuditPage));
         routes

@@ -6,7 +6,6 @@ using GrainDb.Api.Telemetry;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Conflicts;
 
@@ -32,7 +31,7 @@ internal static class ConflictRoutes
             .WithQuery(
                 ConflictsApi.LimitParameter,
                 "Entries of a page, 1 to 1000; 100 by default.",
-                JsonSchemaType.Integer
+                ParameterType.Integer
             )
             .WithQuery(ConflictsApi.CursorParameter, "The cursor of the previous page, of the same keyspace.")
             .WithExactValues()

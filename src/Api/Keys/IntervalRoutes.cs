@@ -5,7 +5,6 @@ using GrainDb.Api.Telemetry;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Keys;
 
@@ -44,7 +43,7 @@ internal static class IntervalRoutes
                     + "there is none. The whole is not atomic, and a key that is written meanwhile may stay."
             )
             .OfInterval()
-            .WithQuery(IntervalsApi.AllParameter, "Needed if no bound limits the keys.", JsonSchemaType.Boolean)
+            .WithQuery(IntervalsApi.AllParameter, "Needed if no bound limits the keys.", ParameterType.Boolean)
             .WithIdempotency()
             .WithCommonParameters()
             .WithAnswer(StatusCodes.Status200OK, "The keys that this request deleted.", typeof(DeletedKeys))

@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Keys;
 
@@ -142,7 +141,7 @@ internal static class KeyRouteDocs
             .WithQuery(
                 ExactValues.Parameter,
                 "Give JSON values as value instead of json, with all their white space.",
-                JsonSchemaType.Boolean
+                ParameterType.Boolean
             )
             .WithHeader(ExactValues.Header, "The same as exact.");
 
@@ -153,10 +152,10 @@ internal static class KeyRouteDocs
             .WithQuery(
                 "limit",
                 "Most rows of a page, 1 to 10000; 100 by default. A page with large values can have fewer.",
-                JsonSchemaType.Integer
+                ParameterType.Integer
             )
-            .WithQuery("reverse", "Descending order.", JsonSchemaType.Boolean)
-            .WithQuery("keysOnly", "Leave the values out.", JsonSchemaType.Boolean)
+            .WithQuery("reverse", "Descending order.", ParameterType.Boolean)
+            .WithQuery("keysOnly", "Leave the values out.", ParameterType.Boolean)
             .WithExactValues()
             .WithQuery(
                 ScanQueries.CursorParameter,

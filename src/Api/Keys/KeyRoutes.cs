@@ -6,7 +6,6 @@ using GrainDb.Api.Telemetry;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Keys;
 
@@ -59,7 +58,7 @@ internal static class KeyRoutes
             .WithQuery(
                 KeyRequest.ExplainParameter,
                 "Return the reply of each replica, as a WriteExplanation or an EventualWriteExplanation.",
-                JsonSchemaType.Boolean
+                ParameterType.Boolean
             )
             .WithQuery(KeyWrites.TimeToLiveParameter, KeyRouteDocs.TimeToLiveText)
             .WithQuery(LeasedPuts.Parameter, LeasedPuts.Text)
@@ -111,7 +110,7 @@ internal static class KeyRoutes
             .WithQuery(
                 KeyRequest.ExplainParameter,
                 "Return how the read was served instead of the value: a ReadExplanation or an EventualReadExplanation.",
-                JsonSchemaType.Boolean
+                ParameterType.Boolean
             )
             .WithAnswer(
                 StatusCodes.Status200OK,
@@ -159,7 +158,7 @@ internal static class KeyRoutes
             .WithQuery(
                 ScanApi.SnapshotParameter,
                 "With false, the page continues from the cursor's position in the present. Not with asOf.",
-                JsonSchemaType.Boolean
+                ParameterType.Boolean
             )
             .WithQuery(KeysApi.AsOfParameter, "A timestamp (16 hex digits) or an RFC 3339 time.")
             .WithReadParameters()
@@ -179,7 +178,7 @@ internal static class KeyRoutes
             .WithQuery(
                 HistoryApi.LimitParameter,
                 "Most versions of a page, 1 to 1000; 1000 by default. A page also ends after 4 MiB of values.",
-                JsonSchemaType.Integer
+                ParameterType.Integer
             )
             .WithQuery(ScanQueries.CursorParameter, "The cursor of the previous page.")
             .WithExactValues()

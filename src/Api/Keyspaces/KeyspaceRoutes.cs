@@ -6,7 +6,6 @@ using GrainDb.Interfaces.Keyspaces;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Keyspaces;
 
@@ -44,7 +43,9 @@ internal static class KeyspaceRoutes
             .Needs(Repetition.Declarer)
             .WithName("putKeyspace")
             .WithSummary("Create a keyspace")
-            .WithDescription("Creates a keyspace and its ranges. Every API key that sees a keyspace can repeat its configuration.")
+            .WithDescription(
+                "Creates a keyspace and its ranges. Every API key that sees a keyspace can repeat its configuration."
+            )
             .WithPath("name", $"The name. It must be {KeyspaceName.Rule}.")
             .WithJsonBody(typeof(KeyspaceBody), required: false)
             .WithIdempotency()
@@ -98,7 +99,7 @@ internal static class KeyspaceRoutes
                 KeyspacesApi.SkipBackupParameter,
                 "true erases it without the last backup that a schedule would take. "
                     + "That also ends the wait of a keyspace that was deleted before.",
-                JsonSchemaType.Boolean
+                ParameterType.Boolean
             )
             .WithResponseHeader(
                 KeyspacesApi.AwaitsBackupHeader,

@@ -45,7 +45,9 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
     public async Task<Results<Created<KeyspaceView>, Ok<KeyspaceView>>> PutAsync(string name, HttpContext context)
     {
         if (Repetition.RepeaterOf(context) is { } caller)
-            return TypedResults.Ok(await Repetition.RequireAsync("keyspace", () => FindSameAsync(name, caller, context)));
+            return TypedResults.Ok(
+                await Repetition.RequireAsync("keyspace", () => FindSameAsync(name, caller, context))
+            );
 
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);

@@ -8,7 +8,6 @@ using GrainDb.Interfaces.Leases;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Leases;
 
@@ -32,7 +31,7 @@ internal sealed class LeaseDirectoryApi(ILeaseDirectory leases)
             .WithQuery(
                 "limit",
                 $"Most leases: {LeasePage.DefaultLimit} by default, at most {LeasePage.MaxLimit}.",
-                JsonSchemaType.Integer
+                ParameterType.Integer
             )
             .WithQuery("cursor", "The cursor of the previous page.")
             .WithAnswer(StatusCodes.Status200OK, "A page of leases.", typeof(LeaseList));

@@ -6,7 +6,6 @@ namespace GrainDb.Api.OpenApi;
 /// <summary>Writes the head of the document, without servers, so that all nodes return the same document.</summary>
 internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
 {
-    public const string DocumentName = "v1";
     public const string SecurityScheme = "apiKey";
 
     public Task TransformAsync(
@@ -18,7 +17,7 @@ internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
         document.Info = new OpenApiInfo
         {
             Title = "GrainDb",
-            Version = DocumentName,
+            Version = GeneratedDocument.Name,
             Description =
                 "A distributed, multi-version key-value database. Values are raw bytes with a Content-Type; everything "
                 + "else is JSON. Versions are commit timestamps of 16 hex digits. Every GET route also supports HEAD. "

@@ -1,14 +1,28 @@
 using Microsoft.AspNetCore.Builder;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.OpenApi;
 
+// Routes do not use the enums of Microsoft.OpenApi, because they must run without it (see GeneratedDocument).
+internal enum ParameterPlace
+{
+    Path,
+    Query,
+    Header,
+}
+
+internal enum ParameterType
+{
+    String,
+    Integer,
+    Boolean,
+}
+
 internal sealed record ParameterDoc(
     string Name,
-    ParameterLocation In,
+    ParameterPlace In,
     string Description,
     bool Required,
-    JsonSchemaType Type
+    ParameterType Type
 );
 
 internal sealed record ResponseHeaderDoc(string Name, string Description);
@@ -41,23 +55,23 @@ internal static class RouteDocs
     public static TBuilder WithPath<TBuilder>(this TBuilder builder, string name, string description)
         where TBuilder : IEndpointConventionBuilder =>
         builder.WithMetadata(
-            new ParameterDoc(name, ParameterLocation.Path, description, Required: true, JsonSchemaType.String)
+            new ParameterDoc(name, ParameterPlace.Path, description, Required: true, ParameterType.String)
         );
 
     public static TBuilder WithQuery<TBuilder>(
         this TBuilder builder,
         string name,
         string description,
-        JsonSchemaType type = JsonSchemaType.String,
+        ParameterType type = ParameterType.String,
         bool required = false
     )
         where TBuilder : IEndpointConventionBuilder =>
-        builder.WithMetadata(new ParameterDoc(name, ParameterLocation.Query, description, required, type));
+        builder.WithMetadata(new ParameterDoc(name, ParameterPlace.Query, description, required, type));
 
     public static TBuilder WithHeader<TBuilder>(this TBuilder builder, string name, string description)
         where TBuilder : IEndpointConventionBuilder =>
         builder.WithMetadata(
-            new ParameterDoc(name, ParameterLocation.Header, description, Required: false, JsonSchemaType.String)
+            new ParameterDoc(name, ParameterPlace.Header, description, Required: false, ParameterType.String)
         );
 
     public static TBuilder WithResponseHeader<TBuilder>(this TBuilder builder, string name, string description)

@@ -67,10 +67,10 @@ internal sealed class RouteDocsTransformer(params JsonSerializerContext[] writer
         new()
         {
             Name = doc.Name,
-            In = doc.In,
+            In = Enum.Parse<ParameterLocation>(doc.In.ToString()),
             Description = doc.Description,
             Required = doc.Required,
-            Schema = new OpenApiSchema { Type = doc.Type },
+            Schema = new OpenApiSchema { Type = Enum.Parse<JsonSchemaType>(doc.Type.ToString()) },
         };
 
     private static async Task<OpenApiResponses> AnswersOfAsync(IList<object> metadata, BodySchemas schemas)

@@ -5,7 +5,6 @@ using GrainDb.Api.Telemetry;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Orders;
 
@@ -64,7 +63,7 @@ internal static class OrderRoutes
             .WithQuery(
                 OrdersApi.LimitParameter,
                 "Most orders of a page, 1 to 1000; 100 by default.",
-                JsonSchemaType.Integer
+                ParameterType.Integer
             )
             .WithQuery(OrdersApi.CursorParameter, "The previous page's cursor.")
             .WithAnswer(

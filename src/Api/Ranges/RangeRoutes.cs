@@ -3,7 +3,6 @@ using GrainDb.Api.OpenApi;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Ranges;
 
@@ -22,7 +21,7 @@ internal static class RangeRoutes
             .WithSummary("List ranges")
             .WithDescription("Ranges by id. Does not load idle ranges.")
             .WithQuery("keyspace", "Only ranges of this keyspace.")
-            .WithQuery("unhealthy", "Only ranges with a problem.", JsonSchemaType.Boolean)
+            .WithQuery("unhealthy", "Only ranges with a problem.", ParameterType.Boolean)
             .WithAnswer(StatusCodes.Status200OK, "The ranges.", typeof(RangeList))
             .WithErrors(ErrorCode.KeyspaceNotFound);
         group

@@ -5,7 +5,6 @@ using GrainDb.Interfaces.Ring;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Ring;
 
@@ -32,7 +31,7 @@ internal static class RingRoutes
             .WithQuery("keyspace", "Name of the keyspace.", required: true)
             .WithQuery("key", "The key; or key64.")
             .WithQuery(KeyRequest.Key64Parameter, "The key as base64url.")
-            .WithQuery("replicas", "Number of ring nodes to return, 1 to 7; 3 by default.", JsonSchemaType.Integer)
+            .WithQuery("replicas", "Number of ring nodes to return, 1 to 7; 3 by default.", ParameterType.Integer)
             .WithAnswer(StatusCodes.Status200OK, "The key's location.", typeof(KeyLocationView))
             .WithErrors(ErrorCode.KeyspaceNotFound, ErrorCode.InvalidKey, ErrorCode.KeyTooLarge);
         group
@@ -40,8 +39,8 @@ internal static class RingRoutes
             .WithName("getDistribution")
             .WithSummary("Get the ring's distribution")
             .WithDescription("How a sample of keys is distributed over the nodes.")
-            .WithQuery("keys", "Size of the sample, 1 to 1000000; 10000 by default.", JsonSchemaType.Integer)
-            .WithQuery("replicas", "Distinct nodes per key, 1 to 7; 3 by default.", JsonSchemaType.Integer)
+            .WithQuery("keys", "Size of the sample, 1 to 1000000; 10000 by default.", ParameterType.Integer)
+            .WithQuery("replicas", "Distinct nodes per key, 1 to 7; 3 by default.", ParameterType.Integer)
             .WithAnswer(StatusCodes.Status200OK, "The distribution, by node.", typeof(RingDistributionView));
         group
             .MapPost("/ring/plan", (Delegate)api.PlanAsync)

@@ -16,7 +16,10 @@ internal sealed class SagaDefinitionsApi(ISagaStore sagas, ApiOptions options)
     {
         if (Repetition.RepeaterOf(context) is { } caller)
         {
-            await WriteAsync(context, await Repetition.RequireAsync("saga definition", () => FindSameAsync(caller, context)));
+            await WriteAsync(
+                context,
+                await Repetition.RequireAsync("saga definition", () => FindSameAsync(caller, context))
+            );
             return null;
         }
 

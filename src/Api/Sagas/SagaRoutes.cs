@@ -8,7 +8,6 @@ using GrainDb.Interfaces.Sagas;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Sagas;
 
@@ -164,9 +163,9 @@ internal static class SagaRoutes
             .WithQuery(
                 SagaRequest.FromParameter,
                 "Sequence number of the first event; 0 by default.",
-                JsonSchemaType.Integer
+                ParameterType.Integer
             )
-            .WithQuery(SagaRequest.LimitParameter, "Most events, 1 to 1000; 1000 by default.", JsonSchemaType.Integer)
+            .WithQuery(SagaRequest.LimitParameter, "Most events, 1 to 1000; 1000 by default.", ParameterType.Integer)
             .WithQuery(
                 SagaRequest.WaitParameter,
                 "If there is no such event yet, wait for it, at most this long: 0s to 60s."
@@ -185,7 +184,7 @@ internal static class SagaRoutes
             .WithQuery(
                 SagaRequest.FromParameter,
                 "Sequence number of the first event; 0 by default.",
-                JsonSchemaType.Integer
+                ParameterType.Integer
             )
             .WithHeader(WatchRequest.LastEventIdHeader, "The id of the last event that you received; replaces from.")
             .WithAnswer(
@@ -364,7 +363,7 @@ internal static class SagaRoutes
     private static IEndpointConventionBuilder Paged(this IEndpointConventionBuilder builder) =>
         builder
             .WithQuery(SagaRequest.CursorParameter, "The cursor of the previous page.")
-            .WithQuery(SagaRequest.LimitParameter, "Most items, 1 to 1000; 100 by default.", JsonSchemaType.Integer);
+            .WithQuery(SagaRequest.LimitParameter, "Most items, 1 to 1000; 100 by default.", ParameterType.Integer);
 
     private static IEndpointConventionBuilder Acted(this IEndpointConventionBuilder builder) =>
         builder

@@ -1,6 +1,4 @@
 using System.Net;
-using GrainDb.Api;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Builder;
@@ -32,22 +30,12 @@ internal sealed class LoopbackHttp : IHostedLifecycleService, IAsyncDisposable, 
 
         // Otherwise a web page could reach the API through a name of its own that resolves to 127.0.0.1.
         builder.Services.AddHostFiltering(filter => filter.AllowedHosts = ["localhost", "127.0.0.1"]);
-        builder.Services.AddGrainDbApi(OptionsOf(node));
-        builder.Services.AddServicesOfNode(node);
-        builder.Services.AddSingleton(NodeReadiness.Of(node));
+        NodeApi.Add(builder.Services, node);
         _application = builder.Build();
         _application.UseHostFiltering();
-        _application.MapGrainDbApi().MapLiveAndReady();
+        NodeApi.Map(_application);
         _start = new(() => _application.StartAsync(CancellationToken.None));
     }
-
-    /// <summary>The API's limits that follow from the node's settings.</summary>
-    public static ApiOptions OptionsOf(IServiceProvider node) =>
-        new()
-        {
-            MaxValueBytes = node.GetRequiredService<NodeOptions>().MaxValueBytes,
-            TransitBytes = node.GetRequiredService<StorageOptions>().TransitBytes,
-        };
 
     /// <summary>A startup task may hold the silo's start until the restore, whose request comes in here.</summary>
     public Task StartingAsync(CancellationToken cancellationToken)

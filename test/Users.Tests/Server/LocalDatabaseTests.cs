@@ -329,6 +329,20 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
     }
 
     [Fact]
+    public async Task Http_serves_the_stored_OpenAPI_document_with_only_the_routes_that_it_has()
+    {
+        using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{silo.HttpPort}") };
+        var stored = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "openapi.json"), Token);
+
+        var served = await http.GetStringAsync("/openapi/v1.json", Token);
+
+        Assert.Equal(["/health/may-stop", "/health/startup"], PathsOf(stored).Except(PathsOf(served)).Order());
+
+        static IEnumerable<string> PathsOf(string document) =>
+            System.Text.Json.Nodes.JsonNode.Parse(document)!["paths"]!.AsObject().Select(path => path.Key);
+    }
+
+    [Fact]
     public async Task Http_answers_the_probes_of_the_client()
     {
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{silo.HttpPort}") };

@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# A silo and a test cluster run beside each Swashbuckle, and a host of the API keeps its generated OpenAPI document.
+# installed.sh runs this with the packages in $ARTIFACTS, and with a NuGet cache of its own.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# shellcheck source=.ci/programs.sh
+. "$root/.ci/programs.sh"
+
+version=$(sed -n 's|.*<Version>\(.*\)</Version>|\1|p' "$root/Directory.Build.props")
+mkdir shop && cd shop
+cp "$root/.ci/checks/swashbuckle-program.cs.txt" Program.cs
+
+reference() { echo "<PackageReference Include=\"$1\" Version=\"$2\" />"; }
+
+build() { # references...
+    local constants=
+    [[ $* != *Swashbuckle* ]] || constants=SWASHBUCKLE
+    cat >shop.csproj <<END
+<Project Sdk="Microsoft.NET.Sdk.Web">
+  <PropertyGroup>
+    <TargetFramework>net10.0</TargetFramework>
+    <ImplicitUsings>enable</ImplicitUsings>
+    <DefineConstants>$constants</DefineConstants>
+  </PropertyGroup>
+  <ItemGroup>$(reference GrainDb.Server "$version") $(reference GrainDb.Testing "$version") $*</ItemGroup>
+</Project>
+END
+    rm -rf bin obj
+    dotnet build -warnaserror -p:RestoreAdditionalProjectSources="$ARTIFACTS" >"$scratch/build.log" 2>&1
+}
+
+works_with() { # references...
+    echo "with $*, after $SECONDS s"
+    build "$@" || fail "the application does not build"
+    take_ports 3
+    timeout "$hanging_seconds" bin/Debug/net10.0/shop "$port" "$(mktemp -d -p "$scratch")" >"$scratch/shop.log" 2>&1 ||
+        fail "the application failed"
+    grep -x 'all as expected' "$scratch/shop.log" || fail "the application did not reach its end"
+}
+
+nine=$(reference Swashbuckle.AspNetCore 9.0.6)
+line=$(grep -o '<PackageReference Include="Microsoft.OpenApi"[^>]*>' "$root/src/Server/README.md")
+if build "$nine" || ! grep -F GRAINDB001 "$scratch/build.log" | grep -F "$line" >/dev/null; then
+    fail "the build with Swashbuckle 9 does not name the line of the README"
+fi
+works_with "$nine" "$line"
+works_with "$(reference Swashbuckle.AspNetCore 10.3.1)" "$(reference Microsoft.AspNetCore.OpenApi 10.0.12)"
+works_with "$(reference Swashbuckle.AspNetCore 11.0.1)"
+works_with '<!-- AddGrainDbApi -->'
