@@ -41,7 +41,7 @@ public sealed class DataProtectionTests(Hosts hosts) : IDisposable
         Assert.Empty(RepositoryOf(first).GetAllElements());
 
         var waiting = Task.Run(RepositoryOf(second).GetAllElements, Token);
-        await Task.WhenAny(waiting, Task.Delay(TimeSpan.FromMilliseconds(300), Token)); // lets a wrong answer come first
+        await Task.WhenAny(waiting, Task.Delay(TimeSpan.FromMilliseconds(300), Token)); // for a wrong answer
         RepositoryOf(first).StoreElement(new("key", "first"), "key");
 
         Assert.Equal("first", Assert.Single(await waiting).Value);

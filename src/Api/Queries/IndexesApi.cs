@@ -7,7 +7,6 @@ using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Requests;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Queries;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;

@@ -1,5 +1,6 @@
 using GrainDb.Providers;
 using Orleans.Concurrency;
+using Orleans.Configuration;
 using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
 
@@ -19,6 +20,11 @@ public abstract class Purse(ITransactionalState<Balance> balance) : Grain, IPurs
     public static void AddStorages(ISiloBuilder silo)
     {
         silo.UseTransactions().UseSystemTextJsonGrainStorageSerializer();
+
+        // By default a grain waits for a minute before it asks what became of a prepared transaction.
+        silo.Configure<TransactionalStateOptions>(options =>
+            options.RemoteTransactionPingFrequency = options.ConfirmationRetryDelay = TimeSpan.FromSeconds(2)
+        );
         silo.AddGrainDbGrainStorage(nameof(SystemTextPurse), _ => { });
         Add<JsonGrainStorageSerializer>(nameof(NewtonsoftPurse));
         Add<OrleansGrainStorageSerializer>(nameof(BinaryPurse));
