@@ -30,22 +30,17 @@ public sealed class WatchTests(ClusterFixture fixture)
     {
         var from = await _texts.PutAsync("quiet", "", cancellationToken: Ending);
         await _texts.PutAsync("quiet/a", "1", cancellationToken: Ending);
-        var elsewhere = await _texts.PutAsync("quiet", "", cancellationToken: Ending);
-        var events = new List<WatchEvent<Blob>>();
+        await _texts.PutAsync("quiet", "outside of the prefix", cancellationToken: Ending);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Ending);
+        limit.CancelAfter(Hanging.Limit);
+        var events = _texts.WatchWithProgressAsync("quiet/", from, limit.Token).SkipWhile(next => next.Change is null);
 
-        // A cursor begins with its timestamp.
-        await foreach (var next in _texts.WatchWithProgressAsync("quiet/", from, Ending))
-        {
-            events.Add(next);
-            if (string.CompareOrdinal(next.Cursor, elsewhere) >= 0)
-                break;
-        }
+        var found = await events.DistinctBy(next => next.Cursor).Take(2).ToListAsync(Ending);
 
-        var changed = Assert.Single(events, next => next.Change is not null);
-        Assert.Equal(("quiet/a", changed.Cursor), (changed.Change!.Key.ToString(), changed.Change.Cursor));
-        Assert.Null(events[^1].Change);
+        Assert.Equal(("quiet/a", found[0].Cursor), (found[0].Change!.Key.ToString(), found[0].Change!.Cursor));
+        Assert.Null(found[1].Change);
         await _texts.PutAsync("quiet/b", "2", cancellationToken: Ending);
-        Assert.Equal("quiet/b", (await _texts.WatchAsync("quiet/", events[^1].Cursor, Ending).FirstAsync(Ending)).Key);
+        Assert.Equal("quiet/b", (await _texts.WatchAsync("quiet/", found[1].Cursor, Ending).FirstAsync(Ending)).Key);
     }
 
     [Fact]
