@@ -6,7 +6,6 @@ using GrainDb.Interfaces.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.OpenApi;
 
 namespace GrainDb.Api.Admin;
 
@@ -57,7 +56,7 @@ internal static class AdminRoutes
                 "Opens the replicas of a few ranges on all their nodes, because an idle replica hides its damage. "
                     + "Repeat the request with the answer's next as from, until there is none."
             )
-            .WithQuery("from", "The lowest id of those ranges; 0 by default.", JsonSchemaType.Integer)
+            .WithQuery("from", "The lowest id of those ranges; 0 by default.", ParameterType.Integer)
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
             .WithAnswer(StatusCodes.Status200OK, "The replicas that are not known to be sound.", typeof(ReplicaCheck))
             .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
