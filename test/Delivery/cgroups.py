@@ -1,4 +1,4 @@
-"""Control groups for podman and systemd. Both put theirs at the root, so they get a root that this test has made."""
+"""Control groups for podman, systemd and the kubelet. They put theirs at the root, so they get a root of their own."""
 
 import contextlib
 import os

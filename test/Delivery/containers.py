@@ -68,6 +68,8 @@ class Image:
                 if digest != 'sha256:' + hashlib.sha256(layer).hexdigest():
                     raise Failure(f'{name} does not have the digest {digest}')
                 subprocess.run(['tar', '-x', '--numeric-owner', '-C', root], input=layer, check=True)
+            self.debian = files.extractfile(manifest['Layers'][0]).read()
+        self.architecture = description['architecture']
         self.config = description['config']
         (root / 'etc/hosts').touch()
 
@@ -104,7 +106,7 @@ class Engine:
     def lose(self, name):
         shutil.rmtree(self.volume(name))
 
-    def start(self, name, *, entrypoint=None, arguments=None, environment=None, mounts=(), names=(), user=None):
+    def start(self, name, *, entrypoint=None, arguments=None, environment=None, mounts=(), names=()):
         """Every container gets an address that none had before. `mounts` has (directory, target, read-only)."""
         config = self.image.config
         if arguments is None:
@@ -113,7 +115,7 @@ class Engine:
         self._names[name] = (address, [*names, name])
         self._write_hosts()
         environment = dict(entry.split('=', 1) for entry in config['Env']) | (environment or {})
-        container = Container(self, name, address, user or config['User'], environment)
+        container = Container(self, name, address, config['User'], environment)
         self.containers.append(container)
         self.logs[f'{name} at {address}'] = lambda: container.log
         container.start([*(entrypoint or config['Entrypoint']), *arguments], mounts)
@@ -227,13 +229,6 @@ class Container:
     @property
     def running(self):
         return self._process.poll() is None
-
-    def has_started(self):
-        """Whether its mounts are complete, and its own command runs."""
-        try:
-            return os.stat(f'/proc/{self.pid}').st_uid != 0
-        except (IndexError, OSError):
-            return False
 
     def exec(self, *command):
         return run(

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """run.py ARCHIVE [PART...]: runs the files of deploy/ with the image in ARCHIVE. Needs root. Without PART, all run.
-  image compose kubernetes systemd   their command lines in the unpacked image, without a container engine or systemd
-  podman                             the image under podman
-  unit                               the unit under systemd. HOST_BASE names an archive of Debian, as run.sh makes it
+  image compose systemd   their command lines in the unpacked image, without a container engine or systemd
+  podman                  the image under podman
+  unit                    the unit under systemd. HOST_BASE names an archive of Debian, as run.sh makes it
+  kubernetes              the guide on a real Kubernetes, with the programs that run.sh provides
 Exit code 77: a program is missing, or the kernel refuses it what it needs. The last line says what."""
 
 import contextlib
@@ -18,8 +19,8 @@ sys.dont_write_bytecode = True
 import cgroups  # noqa: E402
 from containers import Engine, Failure, Image, Unavailable, run  # noqa: E402
 
-SUPERVISED = ['podman', 'unit']
-PARTS = ['image', 'compose', 'kubernetes', 'systemd', *SUPERVISED]
+SUPERVISED = ['podman', 'unit', 'kubernetes']
+PARTS = ['image', 'compose', 'systemd', *SUPERVISED]
 
 
 def rehearse(archive, scratch, part):

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # run.sh [PART...]: builds the image, and runs the files of deploy/ with it. run.py names the parts. Needs root, and
-# for two of the parts podman and systemd-nspawn. It pulls no image.
+# for three of the parts podman, systemd-nspawn and micromamba. It pulls no image.
 #   IMAGE=FILE          keeps the image in that file, and uses it again when it is there
 #   PROGRAM=DIRECTORY   as for build-image.sh, which saves compiling to native code
+#   STEPS="…"           only these steps of kubernetes.py, after the installation
+#   WRITER=DIRECTORY    takes test/Tools/PodWriter from there, published with its runtime
 # The archives of Debian stay in artifacts/delivery for the next run. Their packages come from MIRROR, or else from the
 # mirror of Debian that apt uses here.
 # The last line is `N passed, N failed`, and the first check that fails ends the run. Exit code 77: something is
@@ -45,14 +47,15 @@ prepare_archive() { # name: deletes the earlier archives of that name, and finds
     rm -f "$kept/$1"-*
 }
 
+# Leave no build servers behind. A caller that names a compiler server ends it.
+export MSBUILDDISABLENODEREUSE=1
+[ -n "${SharedCompilationId:-}" ] || export UseSharedCompilation=false
+
 image=${IMAGE:-$scratch/graindb.tar}
 if [ ! -f "$image" ]; then
     # Named after the script that makes it, so that a change to that script is tested with a new base.
     base=$kept/debian-$(sha256sum deploy/container/build-image.sh | cut -c 1-12).tar
     [ -f "$base" ] || prepare_archive debian
-    # Leave no build servers behind. A caller that names a compiler server ends it.
-    export MSBUILDDISABLENODEREUSE=1
-    [ -n "${SharedCompilationId:-}" ] || export UseSharedCompilation=false
     BASE=$base deploy/container/build-image.sh "$scratch/built.tar" || fail "the image was not built"
     mv "$scratch/built.tar" "$image"
     echo "  ok  the image is built ($SECONDS s)" | tee "$scratch/log"
@@ -69,6 +72,24 @@ if [[ $# = 0 || " $* " = *" unit "* ]]; then
         mmdebstrap "${host[@]}" "$kept/host-unfinished.tar" "$MIRROR" || fail "the host for systemd was not built"
         mv "$kept/host-unfinished.tar" "$HOST_BASE"
     fi
+fi
+
+# Debian's programs are only unpacked, because the package containerd would replace that of an installed Docker.
+if [[ $# = 0 || " $* " = *" kubernetes "* ]]; then
+    for program in micromamba iptables openssl; do
+        command -v "$program" >/dev/null || missing "no $program"
+    done
+    . .ci/cache.sh
+    KUBERNETES=$(cached kubernetes micromamba create -qy -p ./tools -c conda-forge \
+        kubernetes-{server,node,client}=1.34 etcd)/tools || missing "conda-forge's Kubernetes was not installed"
+    CONTAINERD=$(cached containerd unpack_debian containerd runc containernetworking-plugins catatonit) ||
+        missing "Debian's containerd was not downloaded"
+    if [ -z "${WRITER:-}" ]; then
+        WRITER=$scratch/writer
+        dotnet publish test/Tools/PodWriter -v q --use-current-runtime --self-contained -o "$WRITER" \
+            -p:NuGetLockFilePath=obj/native.lock.json || fail "the application was not built"
+    fi
+    export KUBERNETES CONTAINERD WRITER
 fi
 
 code=0
