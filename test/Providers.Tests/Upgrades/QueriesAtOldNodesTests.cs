@@ -34,7 +34,7 @@ public sealed class QueriesAtOldNodesTests(Hosts hosts)
         foreach (var total in Enumerable.Range(1, 5))
             await orders.PutAsync($"o/{9 - total}", new() { Total = total }, cancellationToken: Token);
         var plain = Encoding.UTF8.GetBytes("""{"prefix":"o/","fields":[{"path":"$.total"}]}""");
-        await orders.BuildIndexAsync("totals", plain, Token);
+        await orders.BuildIndexAsync("totals", plain, report: null, Token);
 
         await orders.CreateIndexAsync("totals", "o/", [p => p.Total], Token);
         await orders.CreateIndexAsync("gifts", "o/", [p => p.Gift!.Amount], Token);
