@@ -6,6 +6,8 @@ namespace GrainDb.DataProtection;
 /// <summary>The database over HTTP.</summary>
 internal sealed class ClientValues(GrainDbClient client) : IPlainValues
 {
+    public bool IsMissingKeyspace(Exception failure) => failure is GrainDbException { Code: "keyspace_not_found" };
+
     public Task CreateKeyspaceAsync(string keyspace) => client.CreateKeyspaceAsync(keyspace);
 
     public async Task<List<byte[]>> ListAsync(string keyspace, string prefix) =>

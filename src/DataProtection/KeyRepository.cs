@@ -59,12 +59,24 @@ internal sealed class KeyRepository(Func<IPlainValues> connect, string keyspace)
         }
     }
 
+    /// <summary>
+    /// Reads before it creates, because a creation needs a majority of the catalog even if the keyspace exists. An
+    /// instance that starts in a region that is cut off would have no logins.
+    /// </summary>
     private async Task<IPlainValues> OpenAsync()
     {
         if (_opened is { } opened)
             return opened;
         var values = connect();
-        await values.CreateKeyspaceAsync(keyspace);
+        try
+        {
+            await values.ListAsync(keyspace, Elements);
+        }
+        catch (Exception failure) when (values.IsMissingKeyspace(failure))
+        {
+            await values.CreateKeyspaceAsync(keyspace);
+        }
+
         return _opened = values;
     }
 }

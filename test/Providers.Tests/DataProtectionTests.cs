@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Claims;
 using GrainDb.Client;
+using GrainDb.Client.Http;
 using GrainDb.Server;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Builder;
@@ -45,9 +46,24 @@ public sealed class DataProtectionTests(Hosts hosts) : IDisposable
         RepositoryOf(first).StoreElement(new("key", "first"), "key");
 
         Assert.Equal("first", Assert.Single(await waiting).Value);
+    }
 
-        static IXmlRepository RepositoryOf(IServiceProvider services) =>
-            services.GetRequiredService<IOptions<KeyManagementOptions>>().Value.XmlRepository!;
+    /// <summary>A creation needs a majority of the catalog, which a read of the keys does not.</summary>
+    [Fact]
+    public async Task Only_the_first_instance_asks_to_create_the_keyspace()
+    {
+        using var creations = new CreationCounter();
+        var options = GrainDbClientOptions.Parse(hosts.Connection);
+        using var client = new GrainDbClient(new Transport(options, creations, TimeProvider.System));
+        await using var first = ServicesOn(client);
+        await using var second = ServicesOn(client);
+        RepositoryOf(first).StoreElement(new("key", "first"), "key");
+        var byFirst = creations.Count;
+
+        Assert.Equal("first", Assert.Single(RepositoryOf(second).GetAllElements()).Value);
+
+        Assert.NotEqual(0, byFirst);
+        Assert.Equal(byFirst, creations.Count);
     }
 
     [Fact]
@@ -61,6 +77,9 @@ public sealed class DataProtectionTests(Hosts hosts) : IDisposable
     }
 
     public void Dispose() => _data.Dispose();
+
+    private static IXmlRepository RepositoryOf(IServiceProvider services) =>
+        services.GetRequiredService<IOptions<KeyManagementOptions>>().Value.XmlRepository!;
 
     private ServiceProvider ServicesOn(GrainDbClient client) =>
         new ServiceCollection()
@@ -138,5 +157,21 @@ public sealed class DataProtectionTests(Hosts hosts) : IDisposable
             )
         );
         return app;
+    }
+
+    private sealed class CreationCounter() : DelegatingHandler(new SocketsHttpHandler())
+    {
+        public int Count { get; private set; }
+
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
+        {
+            var path = request.RequestUri!.AbsolutePath;
+            if (request.Method == HttpMethod.Put && path.StartsWith("/v1/keyspaces/", StringComparison.Ordinal))
+                Count++;
+            return base.SendAsync(request, cancellationToken);
+        }
     }
 }

@@ -6,6 +6,8 @@ namespace GrainDb.Client.Core;
 /// </summary>
 internal interface IPlainValues
 {
+    bool IsMissingKeyspace(Exception failure);
+
     /// <summary>A strong keyspace that exists keeps its settings.</summary>
     Task CreateKeyspaceAsync(string keyspace);
 
