@@ -87,6 +87,25 @@ sed -i 's|</Project>|<ItemGroup><TrimmerRootAssembly Include="GrainDb.Client" />
 dotnet publish --use-current-runtime -p:PublishTrimmed=true -p:TreatWarningsAsErrors=true --output "$scratch/trimmed"
 prints_what_it_says "$scratch/trimmed/client"
 
+echo "--- GrainDb.DataProtection, after $SECONDS s"
+mkdir "$scratch/keys" && cd "$scratch/keys"
+blocks GrainDb.Client bash 'text ~ /^dotnet/' |
+    sed '/package GrainDb.Client/{p;s/GrainDb.Client/GrainDb.DataProtection/}' | bash -eu
+blocks GrainDb.DataProtection csharp 1 >Program.cs
+cat >>Program.cs <<'END'
+var protector = builder.Build().Services.GetDataProtector("cookies");
+Console.WriteLine(builder.Configuration["cookie"] is { } text ? protector.Unprotect(text) : protector.Protect("tea"));
+END
+dotnet build --no-restore -warnaserror
+start_database graindb
+instance() { # options...: each has a home of its own, where ASP.NET would otherwise keep the keys
+    HOME=$(mktemp -d -p "$scratch") ConnectionStrings__graindb=$database Logging__LogLevel__Default=None \
+        timeout "$hanging_seconds" bin/Debug/net10.0/keys "$@"
+}
+cookie=$(instance) || fail "the example of GrainDb.DataProtection failed"
+expect "the cookie of another instance" tea "$(instance "cookie=$cookie")"
+stop database
+
 echo "--- GrainDb.Testing, after $SECONDS s"
 mkdir "$scratch/tests" && cd "$scratch/tests"
 dotnet new console --no-restore
