@@ -61,6 +61,10 @@ internal sealed class DiskRoom(IWalFileSystem files, string directory, Func<long
         return free - ReservedBeside(owner, harmless: free - needed() - segmentBytes);
     }
 
+    /// <summary>The bytes that a directory may take without making the disk full; negative if it is full.</summary>
+    /// <exception cref="IOException">The volume does not report its free space.</exception>
+    public long SpareFor(string owner) => FreeFor(owner) - needed();
+
     /// <summary>Reserves what a replica's directory lacks to have so many bytes.</summary>
     /// <returns>Why the node could not take writes afterwards; null if the room is reserved.</returns>
     /// <exception cref="IOException">The volume does not report its free space.</exception>

@@ -31,7 +31,9 @@ internal sealed class ReservingFileSystem(IWalFileSystem inner, DiskRoom disk) :
 
     bool IWalFileSystem.TryDelete(string path) => inner.TryDelete(path);
 
-    bool IWalFileSystem.TryFillHoles(string path, Func<long> room) => inner.TryFillHoles(path, room);
+    /// <summary>A log that is being opened does not know yet what the node keeps free to give space back.</summary>
+    bool IWalFileSystem.TryFillHoles(string path, Func<long> room) =>
+        inner.TryFillHoles(path, () => Math.Min(room(), disk.SpareFor(Path.GetDirectoryName(path)!)));
 
     public void Link(string from, string to) => inner.Link(from, to);
 

@@ -107,9 +107,7 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
     /// segment ends with its records, and the next append asks for a new one.
     /// </summary>
     public long SecureRoom(string path, long end, long fileBytes) =>
-        fileSystem.TryFillHoles(path, () => fileSystem.FreeBytes(directory) - options.ScarceBytes - NodeReserve())
-            ? fileBytes
-            : end;
+        fileSystem.TryFillHoles(path, () => fileSystem.FreeBytes(directory) - options.ScarceBytes) ? fileBytes : end;
 
     /// <summary>Removes everything after the last valid frame, so that the space reads as zeros again.</summary>
     /// <returns>
