@@ -264,6 +264,13 @@ public sealed record AppendAnswer
     /// </summary>
     [Id(31)]
     public long ReserveBytes { get; init; }
+
+    /// <summary>
+    /// Only in the membership group, whose nodes have no other reports: the disk has no room for another segment,
+    /// although the log may still take records. False from nodes before 0.7.0.
+    /// </summary>
+    [Id(32)]
+    public bool LacksRoomToLead { get; init; }
 }
 
 /// <summary>A candidate asks for records of the best log among the replicas that promised.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
@@ -50,6 +51,10 @@ public sealed class ReplicatedValue : IAsyncDisposable
     private readonly ReplicaAcceptor _acceptor;
     private readonly HybridLogicalClock _clock;
     private readonly IReplicaTransport _transport;
+
+    /// <summary>Whether each follower has room to lead, by its answers since this leader's disk has filled.</summary>
+    private readonly ConcurrentDictionary<Guid, bool> _hasRoom = new();
+
     private volatile RangeLeader? _contender;
     private volatile ValueLeader? _leader;
     private volatile string? _failure;
@@ -65,7 +70,7 @@ public sealed class ReplicatedValue : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _clock = new HybridLogicalClock(options.Time, HybridLogicalClock.DefaultMaxOffset);
-        _transport = new ClockFollowingTransport(transport, _clock);
+        _transport = new ListeningTransport(transport, _clock, _hasRoom);
         var initial = options.IsFirst ? new RangeConfiguration([options.Replica], []) : RangeConfiguration.Unknown;
         var replica = RangeReplica.Open(
             new RangeReplicaOptions(
@@ -117,7 +122,9 @@ public sealed class ReplicatedValue : IAsyncDisposable
             contender.Tick();
             if (contender.ShouldGiveUp)
                 _ = contender.DisposeAsync().AsTask();
-            else if (contender.FullReason is not null && contender.FindCaughtUp() is { } transferee)
+            else if (contender.FullReason is null)
+                _hasRoom.Clear();
+            else if (FindWithRoom(contender) is { } transferee)
                 _ = contender.HandOverAsync(transferee.Node).AsTask();
         }
         else if (IsTimeToCampaign(isLeaderKnown))
@@ -165,7 +172,8 @@ public sealed class ReplicatedValue : IAsyncDisposable
             var answer = _acceptor.Append(request);
             if (_acceptor.Applier.HasUnapplied)
                 _acceptor.ApplyCommitted();
-            return answer;
+            var lacksRoom = _acceptor.Replica.Log.MeasureReserve() < Wal.MaxSegmentBytes;
+            return answer with { LacksRoomToLead = lacksRoom };
         });
 
     /// <summary>Gives a candidate records that it lacks.</summary>
@@ -198,6 +206,16 @@ public sealed class ReplicatedValue : IAsyncDisposable
         }
 
         _acceptor.Dispose();
+    }
+
+    /// <summary>
+    /// A successor serves nothing until a majority has logged its first record, and this leader could not return
+    /// without such a record either. So it stays, and serves reads, unless the successor and a majority have room.
+    /// </summary>
+    private ReplicaDescriptor? FindWithRoom(RangeLeader leader)
+    {
+        bool HasRoom(Guid replica) => _hasRoom.GetValueOrDefault(replica);
+        return Quorum.IsReached(leader.Configuration, HasRoom) ? leader.FindCaughtUp(HasRoom) : null;
     }
 
     private bool IsTimeToCampaign(bool isLeaderKnown)
@@ -266,9 +284,15 @@ public sealed class ReplicatedValue : IAsyncDisposable
         }
     }
 
-    /// <summary>Raises the clock to the timestamps of each answer, before the machines could refuse them.</summary>
-    private sealed class ClockFollowingTransport(IReplicaTransport transport, HybridLogicalClock clock)
-        : IReplicaTransport
+    /// <summary>
+    /// Raises the clock to the timestamps of each answer, before the machines could refuse them. It also notes which
+    /// followers have room to lead.
+    /// </summary>
+    private sealed class ListeningTransport(
+        IReplicaTransport transport,
+        HybridLogicalClock clock,
+        ConcurrentDictionary<Guid, bool> hasRoom
+    ) : IReplicaTransport
     {
         public async Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request)
         {
@@ -283,6 +307,7 @@ public sealed class ReplicatedValue : IAsyncDisposable
             var answer = await transport.AppendAsync(to, request);
             if (answer is not null)
                 clock.Restore(answer.Clock);
+            hasRoom[to.Id] = answer is { LacksRoomToLead: false };
             return answer;
         }
 

@@ -76,10 +76,13 @@ public sealed partial class RangeLeader
     /// Returns a voter that has everything, has free disk space and still answers; null if there is none. Of several,
     /// it is the one that answered last: a dead follower of an idle range looks caught up until a call to it times out.
     /// </summary>
-    public ReplicaDescriptor? FindCaughtUp() =>
+    public ReplicaDescriptor? FindCaughtUp() => FindCaughtUp(static _ => true);
+
+    /// <summary>The same among the voters whose ids suit.</summary>
+    internal ReplicaDescriptor? FindCaughtUp(Func<Guid, bool> suits) =>
         _leadership.Log is { } log
             ? Configuration
-                .Members.Where(member => member.Id != _acceptor.Id && log.IsCaughtUp(member.Id))
+                .Members.Where(member => member.Id != _acceptor.Id && log.IsCaughtUp(member.Id) && suits(member.Id))
                 .Where(member => _options.Time.GetElapsedTime(log.HeardAt(member.Id)) < _acceptor.Options.LeaseDuration)
                 .MaxBy(member => log.HeardAt(member.Id))
             : null;

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Membership;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Tests.Replication;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
 using Microsoft.Extensions.Time.Testing;
@@ -25,6 +26,28 @@ public sealed class ReplicatedValueTests
         Assert.Equal(transferee, Assert.Single(group.Transferees));
     }
 
+    [Theory]
+    [InlineData("node1", true)]
+    [InlineData("node1 node2", false)]
+    [InlineData("node1 node2 node3", false)]
+    public void ALeaderWithAFullDiskHandsOverOnlyIfAMajorityHasRoom(string full, bool handsOver)
+    {
+        var group = new Group();
+        var leader = group.First.Leader!;
+        var first = group.Await(leader.WriteAsync("first"u8.ToArray(), Timestamp.Zero));
+        Assert.Null(first.Failure);
+        foreach (var disk in full.Split(' ').Select(node => group.Disks[node]))
+            disk.CapacityBytes = disk.UsedBytes;
+
+        // The value fits no segment. So the followers, which never get it, have all records.
+        Assert.NotNull(group.Await(leader.WriteAsync(new byte[512 << 10], first.Version)).Failure);
+        group.Pass(5000);
+
+        Assert.Equal((handsOver, handsOver), (leader.IsOver, group.Transferees.Count > 0));
+        if (!handsOver)
+            Assert.Equal(first.Version, group.Await(leader.ReadAsync()).Version);
+    }
+
     /// <summary>Three idle voters, of which the first leads. A call to a dead one stays without an answer.</summary>
     private sealed class Group : IReplicaTransport
     {
@@ -47,6 +70,16 @@ public sealed class ReplicatedValueTests
         public HashSet<string> Dead { get; } = [];
 
         public HashSet<string> Transferees { get; } = [];
+
+        public Dictionary<string, FaultyFileSystem> Disks { get; } = [];
+
+        public T Await<T>(ValueTask<T> call)
+        {
+            var task = call.AsTask();
+            Pass(200);
+            Assert.True(task.IsCompletedSuccessfully);
+            return task.Result;
+        }
 
         public void Pass(int milliseconds)
         {
@@ -78,7 +111,7 @@ public sealed class ReplicatedValueTests
 
         private ReplicatedValue Open(ReplicaDescriptor replica)
         {
-            var disk = new FaultyFileSystem();
+            var disk = Disks[replica.Node] = new FaultyFileSystem();
             disk.CreateDirectory("/group");
             return new(new(replica, "/group", replica.Node == "node1", Guid.NewGuid, _work.Enqueue, _time), disk, this);
         }
