@@ -69,6 +69,7 @@ public sealed class ChangedStateTests(Hosts hosts)
         public string? Name { get; set; }
     }
 
+#pragma warning disable ORLEANS0004 // Extension data is only for JSON.
     [GenerateSerializer]
     public sealed class Old
     {
@@ -88,6 +89,7 @@ public sealed class ChangedStateTests(Hosts hosts)
         [Newtonsoft.Json.JsonExtensionData]
         public Dictionary<string, JToken>? Rest { get; set; }
     }
+#pragma warning restore ORLEANS0004
 
     [GenerateSerializer]
     public sealed class Next
