@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using GrainDb.Engine.Filters;
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keyspaces;
