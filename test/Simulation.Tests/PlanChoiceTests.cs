@@ -202,12 +202,90 @@ public sealed class PlanChoiceTests
         }
     }
 
+    [Fact, OnlyInCi]
+    public void A_scan_of_the_prefix_that_hangs_leaves_most_of_the_time_to_the_caller()
+    {
+        using var calm = WithArticles();
+        calm.Cluster.Network.HoldsUp = message =>
+            message.Content is RangeMessage { Content: RangeScan { Values: not null } }
+                ? TimeSpan.FromMinutes(1)
+                : TimeSpan.Zero;
+        var query = Query("{'and':[]}", Newest, limit: 5) with { Prefix = QueriedKeys.Bytes("k01") };
+        var (timeout, indexes) = (TimeSpan.FromSeconds(8), new List<string?>());
+
+        // The node that has the keys sends no message, and so is not held up.
+        foreach (var node in calm.Cluster.Running.ToList())
+        {
+            var began = calm.Cluster.World.Elapsed;
+            indexes.Add(calm.Ask(query, timeout, node).Index);
+            Assert.InRange(calm.Cluster.World.Elapsed - began, TimeSpan.Zero, timeout / 2);
+        }
+
+        Assert.Contains("by-c", indexes);
+    }
+
+    [Fact, OnlyInCi]
+    public void Matches_that_are_spread_evenly_stay_in_the_order_if_the_page_is_full_sooner_there()
+    {
+        using var calm = WithArticles();
+        calm.CreateIndex("{'path':'$.group'}", "by-group");
+
+        var page = calm.Ask(Query("{'path':'$.group','eq':0}", Newest, limit: 10));
+
+        Assert.Equal(("by-c", 50), (page.Index, page.Page.Figures.Examined));
+    }
+
+    [Fact, OnlyInCi]
+    public void A_few_early_matches_do_not_keep_a_page_in_its_order()
+    {
+        using var calm = WithArticles();
+        calm.CreateIndex("{'path':'$.tags[*]'}", "by-tag");
+        calm.Write(("new1", "{'c':1001,'tags':['old']}"), ("new2", "{'c':1002,'tags':['old']}"));
+
+        var page = calm.Ask(Query(IsOld, Newest, limit: 3));
+
+        Assert.Equal(["new2", "new1", "k029"], KeysOf(page));
+        Assert.Equal(("by-c", "by-tag"), (page.LeftIndex, page.Index));
+        Assert.InRange(page.Page.Figures.Examined, (2 * Misses) + 32, (3 * Misses) + 32);
+    }
+
+    [Fact, OnlyInCi]
+    public void The_other_index_shows_the_writes_that_its_entries_still_lack()
+    {
+        using var calm = WithArticles();
+        calm.CreateIndex("{'path':'$.tags[*]'}", "by-tag");
+        var (query, node) = (Query(IsOld, Newest, limit: 5), calm.Cluster.Running.First());
+        var entriesAt = calm.Ask(query, at: node).Next!.EntriesAt;
+
+        calm.Write(("k029", "{'c':29,'tags':['new']}"), ("k010", null));
+        Assert.Equal(entriesAt, AskAndCheck().Next!.EntriesAt);
+
+        calm.Write(("k100", "{'c':100,'tags':['old']}"));
+        Assert.NotEqual(entriesAt, AskAndCheck().Next!.EntriesAt);
+
+        QueryResult AskAndCheck()
+        {
+            var first = calm.Ask(query, at: node);
+            Assert.Equal(("by-c", "by-tag"), (first.LeftIndex, first.Index));
+            var pages = calm.AskAll(query with { From = first.Next }).Prepend(first);
+            Assert.Equal(calm.Expect(query), pages.SelectMany(KeysOf));
+            return first;
+        }
+    }
+
     [Theory]
-    [InlineData(2_000, 20, 8_000)]
-    [InlineData(64_000, 20, 256_000)]
-    [InlineData(64_000, 1_000, 16_000)]
-    public void An_export_takes_only_a_way_that_is_short_for_all_its_pages(int misses, int limit, int keys) =>
-        Assert.Equal(keys, OrderedSearch.LongestWay(misses, limit));
+    [InlineData(2_000, 0, 20, 8_000)]
+    [InlineData(64_000, 0, 20, 256_000)]
+    [InlineData(2_000, 1, 20, 8_000)]
+    [InlineData(2_000, 5, 20, 6_015)]
+    [InlineData(2_000, 19, 20, 2_000)]
+    [InlineData(64_000, 0, 1_000, 16_000)]
+    public void Another_way_must_be_short_beside_the_rest_of_the_page_and_for_all_pages_of_an_export(
+        int misses,
+        int matches,
+        int limit,
+        int keys
+    ) => Assert.Equal(keys, OrderedSearch.LongestWay(misses, matches, limit));
 
     [Theory, InlineData(0), InlineData(2)]
     public void A_condition_that_cannot_hold_examines_nothing_and_still_has_a_snapshot(int partitions)
@@ -245,7 +323,7 @@ public sealed class PlanChoiceTests
         Assert.Equal(("by-c", Articles - 25), (page.Index, page.Page.Figures.Examined));
     }
 
-    /// <summary>The oldest 30 have the tag, and each has an author of its own.</summary>
+    /// <summary>The oldest 30 have the tag, each has an author of its own, and five groups take turns.</summary>
     private static CalmQueries WithArticles(int maxSortedMatches = QueryLimits.MaxSortedMatches, int indexBatch = 100)
     {
         var calm = new CalmQueries(seed: 1, maxSortedMatches, partitions: 0, profile =>
@@ -258,7 +336,12 @@ public sealed class PlanChoiceTests
         calm.Write(
             Enumerable
                 .Range(0, Articles)
-                .Select(n => ($"k{n:000}", (string?)$"{{'c':{n},'author':{n},'tags':['{(n < 30 ? "old" : "new")}']}}"))
+                .Select(n =>
+                    (
+                        $"k{n:000}",
+                        (string?)$"{{'c':{n},'author':{n},'group':{n % 5},'tags':['{(n < 30 ? "old" : "new")}']}}"
+                    )
+                )
         );
         calm.CreateIndex("{'path':'$.c'}", "by-c");
         return calm;

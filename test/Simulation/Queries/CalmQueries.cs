@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Hosting;
 using GrainDb.Simulation.Requests;
 
 namespace GrainDb.Simulation.Queries;
@@ -120,12 +121,12 @@ internal sealed class CalmQueries : IDisposable
         ];
     }
 
-    /// <summary>Reads one page at any node.</summary>
+    /// <summary>Reads one page, by default at any node.</summary>
     /// <exception cref="GrainDbException">The node refuses it.</exception>
-    public QueryResult Ask(QueryRequest query, TimeSpan? timeout = null)
+    public QueryResult Ask(QueryRequest query, TimeSpan? timeout = null, NodeProcess? at = null)
     {
         var (page, refusal) = (default(QueryResult), default(GrainDbException));
-        Cluster.Begin(Cluster.Any(Cluster.Running), async node =>
+        Cluster.Begin(at ?? Cluster.Any(Cluster.Running), async node =>
         {
             try
             {

@@ -43,11 +43,15 @@ internal sealed class IndexPage(
 
     private bool KeepsRows => _digest is null && !_request.CountOnly;
 
-    /// <summary>The entries of the next batch. The more entries have missed, the more are read at once.</summary>
+    private int Misses => _examined - _matched;
+
+    /// <summary>
+    /// The entries of the next batch. The more entries have missed, the more are read at once, up to the next pause.
+    /// </summary>
     private int Wanted =>
         Math.Min(
             Math.Min(
-                KeepsRows ? _request.Limit - _matched + (_examined - _matched) : int.MaxValue,
+                KeepsRows ? _request.Limit - _matched + Math.Clamp(_maxMisses - Misses, 0, Misses) : int.MaxValue,
                 MaxEntries - _examined
             ),
             EntryScan.MaxEntriesAtOnce
@@ -97,7 +101,7 @@ internal sealed class IndexPage(
     {
         while (sources is not [])
         {
-            if (IsFull || _examined >= MaxEntries || _examined - _matched >= _maxMisses || (_scans++ > 0 && IsLate))
+            if (IsFull || _examined >= MaxEntries || Misses >= _maxMisses || (_scans++ > 0 && IsLate))
                 return Entries.BeginningOf(sources);
             var batch = await Entries.ReadAsync(sources, Wanted);
             if ((await ExamineAsync(batch.Entries) ?? batch.Resume) is not { } resume)

@@ -11,8 +11,8 @@ namespace GrainDb.Engine.Queries;
 /// the worst if they lie far along the order, which no sample can tell beforehand. So the page begins with it, and
 /// pauses whenever its misses have doubled. It then takes another way, if that is short beside those misses.
 /// <para>
-/// The ordered index can always answer. If the other way fails or takes too long, the page goes on where it has paused.
-/// Later pages never change their way, because their cursor names it.
+/// The ordered index can always answer. If the other way fails, the page goes on where it has paused, or ends there
+/// with a cursor if its time is over. Later pages never change their way, because their cursor names it.
 /// </para>
 /// </summary>
 /// <param name="query">The query, without a cursor.</param>
@@ -36,11 +36,15 @@ internal sealed class OrderedSearch(
 
     private readonly QueryRequest _request = query.Request;
 
-    /// <summary>The most keys that another way may have after so many misses. Pure.</summary>
-    public static int LongestWay(int misses, int limit)
+    /// <summary>The most keys that another way may have, after a page has got so far. Pure.</summary>
+    public static int LongestWay(int misses, int matches, int limit)
     {
+        // Matches that come at an even rate tell what the rest of the page will cost, and a longer way would slow down
+        // all later pages too. But the matches may have ended, so a way as short as the misses always counts.
+        var rest = matches == 0 ? long.MaxValue : (long)(limit - matches) * (misses + matches) / matches;
+        var cost = (int)Math.Clamp(rest, misses, CostFactor * misses);
+
         // Each page of a sorted way passes all its keys, so an export pays for them once for each of its pages.
-        var cost = CostFactor * misses;
         return limit < ExportLimit ? cost : Math.Min(cost, (int)Math.Sqrt((double)cost * limit));
     }
 
@@ -64,7 +68,7 @@ internal sealed class OrderedSearch(
         {
             var (_, examined, matched) = page.Page.Figures;
             var misses = examined - matched;
-            if (await FindShortestAsync(ways, misses) is { } way)
+            if (await FindShortestAsync(ways, LongestWay(misses, matched, _request.Limit)) is { } way)
             {
                 ways.Remove(way);
                 if (await LengthOf(plan).IsWithinAsync(examined + way.Length.Count, NewCountingTime()))
@@ -117,9 +121,9 @@ internal sealed class OrderedSearch(
         return ways;
     }
 
-    private async Task<Way?> FindShortestAsync(List<Way> ways, int misses)
+    private async Task<Way?> FindShortestAsync(List<Way> ways, int longest)
     {
-        var bound = Math.Min(LongestWay(misses, _request.Limit), context.MaxSortedMatches);
+        var bound = Math.Min(longest, context.MaxSortedMatches);
         var time = NewCountingTime();
         var areShort = await Task.WhenAll(ways.Select(way => way.Length.IsWithinAsync(bound, time)));
         return ways.Where((_, place) => areShort[place]).MinBy(way => way.Length.Count);

@@ -159,7 +159,7 @@ internal sealed class QueryPage(
         try
         {
             if (plan is null)
-                return await SortAsync(from => ScanAsync(from, isBrief: false), time, hasOtherWay: true);
+                return await SortAsync(from => ScanAsync(from, time), time, hasOtherWay: true);
             var snapshot = await WaitForAsync(plan.Index, Share(8));
             return snapshot.Progress.Failure is null && (snapshot.Progress.IsWide || !plan.NeedsWideIndex)
                 ? await ByIndexAsync(plan, snapshot, time, hasOtherWay: true)
@@ -196,7 +196,7 @@ internal sealed class QueryPage(
     /// <exception cref="GrainDbException">Neither the index nor a turn to scan has come in time.</exception>
     private async Task<QueryResult?> FallBackAsync(KeyspaceMap map, CatalogIndex index, Timestamp began)
     {
-        var first = await ScanAsync(from: null, isBrief: true);
+        var first = await ScanAsync(from: null, budget, isBrief: true);
         if (!ExpectsNextPage(first))
             return query.Order is [] ? first : await SortAsync(_ => Task.FromResult(first), budget, hasOtherWay: false);
 
@@ -251,8 +251,8 @@ internal sealed class QueryPage(
 
     private async Task<QueryResult?> ByScanAsync() =>
         query.Order is []
-            ? await ScanAsync(_request.From, isBrief: false)
-            : await SortAsync(from => ScanAsync(from, isBrief: false), budget, hasOtherWay: false);
+            ? await ScanAsync(_request.From, budget)
+            : await SortAsync(from => ScanAsync(from, budget), budget, hasOtherWay: false);
 
     private async Task<QueryResult?> SortAsync(
         Func<QueryPosition?, Task<QueryResult>> readPart,
@@ -266,7 +266,7 @@ internal sealed class QueryPage(
         return page;
     }
 
-    private async Task<QueryResult> ScanAsync(QueryPosition? from, bool isBrief)
+    private async Task<QueryResult> ScanAsync(QueryPosition? from, TimeBudget time, bool isBrief = false)
     {
         var page = await context.Keys.ScanAsync(
             _request.Keyspace,
@@ -281,7 +281,7 @@ internal sealed class QueryPage(
             ),
             isBrief ? query.Filter with { MaxKeys = FewKeys } : query.Filter,
             _request.Consistency,
-            budget.Left,
+            time.Left,
             cancellationToken,
             isBrief
         );
