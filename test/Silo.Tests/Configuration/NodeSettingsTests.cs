@@ -1,4 +1,5 @@
 using GrainDb.Engine.State;
+using GrainDb.Engine.Storage;
 using GrainDb.Grains.Hosting;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
@@ -47,6 +48,15 @@ public sealed class NodeSettingsTests
         Assert.Equal(TimeSpan.FromMinutes(5), node.BackupEvery);
         Assert.Equal((TimeSpan.FromHours(2), TimeSpan.FromHours(3)), (node.BackupFullEvery, node.BackupKeep));
         Assert.Equal(("http://127.0.0.1:9000", "north", "AES256"), (node.S3Endpoint, node.S3Region, node.S3Encryption));
+    }
+
+    /// <summary>A misspelt property would compile, and the engine would read the default body in its place.</summary>
+    [Fact]
+    public void The_options_of_a_node_leave_no_setting_of_the_engine_to_its_default_body()
+    {
+        var getters = typeof(NodeOptions).GetInterfaceMap(typeof(INodeSettings)).TargetMethods;
+
+        Assert.All(getters, getter => Assert.Equal(typeof(NodeOptions), getter.DeclaringType));
     }
 
     /// <summary>The options of the node that the program would start.</summary>
