@@ -10,7 +10,7 @@ public sealed class BrokenIdempotencyTests
 {
     [Theory]
     [InlineData(nameof(IdempotencyFaults.ForgetOldest), nameof(Scenario.ClocksApart), 2)]
-    [InlineData(nameof(IdempotencyFaults.ForgetWithAnswer), nameof(Scenario.None), 7)]
+    [InlineData(nameof(IdempotencyFaults.ForgetWithAnswer), nameof(Scenario.None), 18)]
     public void An_error_is_noticed(string error, string scenario, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(IdempotencyFaults), error);

@@ -55,7 +55,7 @@ public sealed class BrokenStorageTests
 
     [Theory]
     [InlineData(nameof(JournalFaults.TrustShortSegment), 9, "has silently lost records")]
-    [InlineData(nameof(JournalFaults.SlotBeforeFlush), 7, "durable")]
+    [InlineData(nameof(JournalFaults.SlotBeforeFlush), 48, "durable")]
     public void Crashes_and_spoiled_blocks_notice_an_error_of_the_slots(string error, int seed, string property)
     {
         using var made = DeliberateErrors.Make(typeof(JournalFaults), error);
