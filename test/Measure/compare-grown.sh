@@ -64,6 +64,7 @@ load() {
 open_graindb() { # the directory of kept rows
     if [ -d "$1" ]; then
         cp -a "$1" "$scratch/graindb"
+        sync # writing the copy back later would stall the nodes' flushes
     else
         "$program" init --data "$scratch/graindb" >/dev/null
     fi
