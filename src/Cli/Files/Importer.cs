@@ -100,7 +100,7 @@ internal sealed class Importer(
     private static TimeSpan? TimeToLive(Row row) =>
         (row.ExpiresAt - DateTimeOffset.UtcNow) is var left && left < ShortestTimeToLive ? ShortestTimeToLive : left;
 
-    private Task TransactAsync(IReadOnlyDictionary<Key, Row> rows)
+    private Task<TransactionResult> TransactAsync(IReadOnlyDictionary<Key, Row> rows)
     {
         var (request, strong) = (new TransactionRequest(), client.Keyspace(keyspace));
         foreach (var row in rows.Values)
