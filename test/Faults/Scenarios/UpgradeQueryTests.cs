@@ -86,14 +86,12 @@ public sealed class UpgradeQueryTests
             using var client = Connect(turns[0]);
             var sums = await LateOrders(client).SumByAsync(order => order.Customer, order => order.Total, Token);
 
-            var heads = Enumerable.Range(0, 65).Select(number => $"{number}").ToList();
-            var tooLarge = await Assert.ThrowsAsync<GrainDbException>(() =>
-                LateOrders(client)
-                    .Where(order => heads.Any(head => order.Customer.StartsWith(head, StringComparison.Ordinal)))
-                    .CountAsync(Token)
-            );
+            var heads = Enumerable.Range(0, 64).Select(number => $"{number}").Append("gr").ToList();
+            var ofGrace = await LateOrders(client)
+                .Where(order => heads.Any(head => order.Customer.StartsWith(head, StringComparison.Ordinal)))
+                .CountAsync(Token);
 
-            Assert.Contains("the limit is 64", tooLarge.Message, StringComparison.Ordinal);
+            Assert.Equal(late.Count(order => order.Customer == "grace"), ofGrace);
             Assert.Equal(KeysOf(late), scanned.Order(StringComparer.Ordinal));
             Assert.Equal(KeysOf(late.OrderBy(order => order.Total)), indexed);
             Assert.Equal(
