@@ -12,6 +12,11 @@ public sealed partial class OwnTypeTests(Databases databases)
 {
     private static readonly DateTimeOffset Time = new(2030, 1, 2, 3, 4, 5, TimeSpan.Zero);
     private static readonly Entry<int> Entry = new("k", 1, "v", Time) { LeaseDigest = "d" };
+    private static readonly Change<int> Change = new("k", true, 1, "v", "p", Time, "c")
+    {
+        IsExpired = true,
+        LeaseDigest = "d",
+    };
     private static readonly SagaStepProgress Step = new(
         "n",
         "s",
@@ -30,7 +35,8 @@ public sealed partial class OwnTypeTests(Databases databases)
         Entry,
         new Client.Page<int>([Entry], "c", "t") { Index = "i", Examined = 2 },
         new HistoricVersion<int>("v", Time, true, 1, Time) { LeaseDigest = "d" },
-        new Change<int>("k", true, 1, "v", "p", Time, "c") { IsExpired = true, LeaseDigest = "d" },
+        Change,
+        new WatchEvent<int>(Change, "c"),
         new Siblings<int>([1, 2], "c") { ExpiresAt = Time },
         new Session("dG9rZW4"),
         new KeyspaceInfo("n", KeyspaceKind.Maps, true),
@@ -176,7 +182,7 @@ public sealed partial class OwnTypeTests(Databases databases)
     [JsonSerializable(typeof(Blob))]
     [JsonSerializable(typeof(Client.Page<int>))]
     [JsonSerializable(typeof(HistoricVersion<int>))]
-    [JsonSerializable(typeof(Change<int>))]
+    [JsonSerializable(typeof(WatchEvent<int>))]
     [JsonSerializable(typeof(Siblings<int>))]
     [JsonSerializable(typeof(KeyspaceInfo))]
     [JsonSerializable(typeof(Saga))]
