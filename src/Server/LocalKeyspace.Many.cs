@@ -187,14 +187,18 @@ public sealed partial class LocalKeyspace<T>
 
     internal IAsyncEnumerable<ScanResult> ReadPagesAsync(ScanQuery query, CancellationToken cancellationToken) =>
         ReadAhead.PagesAsync<ScanResult>(
-            before =>
-                ReadPageAsync(
-                    before is null ? query : query with { AsOf = before.ReadTimestamp, ResumeKey = before.ResumeKey },
-                    cancellationToken
-                ),
+            before => ReadPageAsync(before is null ? query : Behind(before, query), cancellationToken),
             page => page.ResumeKey is null,
             cancellationToken
         );
+
+    private static ScanQuery Behind(ScanResult page, ScanQuery query) =>
+        query with
+        {
+            AsOf = page.ReadTimestamp,
+            ResumeKey = page.ResumeKey,
+            Limit = query.CountOnly ? IntervalsApi.MaxCountedKeys : query.Limit,
+        };
 
     private async Task<ScanResult> ReadPageAsync(ScanQuery query, CancellationToken cancellationToken) =>
         await _node.RunAsync(

@@ -77,7 +77,9 @@ internal sealed class IntervalsApi(
         // In a hash-partitioned keyspace a page can be empty, so the time bounds the work too.
         do
         {
-            query = query with { Limit = Math.Min(KeyLimits.MaxScanLimit, MaxCountedKeys - count), CountOnly = true };
+            // The page that finds the snapshot may have to be read twice, so it is short.
+            var limit = query.AsOf.IsZero ? KeyLimits.MaxScanLimit : MaxCountedKeys - count;
+            query = query with { Limit = limit, CountOnly = true };
             var page = await store.ScanAsync(
                 request.Keyspace,
                 query,

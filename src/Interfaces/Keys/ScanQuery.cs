@@ -8,7 +8,7 @@ namespace GrainDb.Interfaces.Keys;
 /// <param name="Start">Inclusive lower bound of the user's keys; empty for none.</param>
 /// <param name="End">Exclusive upper bound; null for none.</param>
 /// <param name="AsOf">Snapshot; zero on the first page, then the page's <see cref="ScanResult.ReadTimestamp"/>.</param>
-/// <param name="Limit">1 to <see cref="KeyLimits.MaxScanLimit"/> rows.</param>
+/// <param name="Limit">1 to <see cref="KeyLimits.MaxScanLimit"/> rows. A count may ask for more.</param>
 /// <param name="Reverse">Descending order.</param>
 /// <param name="KeysOnly">Leave the values out.</param>
 /// <param name="ResumeKey">The previous page's <see cref="ScanResult.ResumeKey"/>; null on the first page.</param>

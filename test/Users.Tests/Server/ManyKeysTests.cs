@@ -39,6 +39,15 @@ public sealed class ManyKeysTests(UserSilo silo)
     }
 
     [Fact, OnlyInCi]
+    public async Task A_count_goes_on_behind_its_short_first_page()
+    {
+        const int Keys = 25_000;
+        await _numbers.PutManyAsync(Enumerable.Range(0, Keys).Select(i => ($"counted/{i}", i)), null, Token);
+
+        Assert.Equal(Keys, await _numbers.CountAsync(LocalKeyRange.Prefix("counted/"), Token));
+    }
+
+    [Fact, OnlyInCi]
     public async Task A_failed_batch_says_how_many_rows_are_stored()
     {
         var bytes = silo.Db.Keyspace("default");
