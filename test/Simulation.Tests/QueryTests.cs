@@ -45,7 +45,7 @@ public sealed class QueryTests
     [LongTheory]
     [InlineData(nameof(IndexFaults.NoDoing), 2, "has other entries")]
     [InlineData(nameof(IndexFaults.NoRowCheck), 1, "has other entries")]
-    [InlineData(nameof(IndexFaults.IgnoresLaterMatches), 2, "misses an acknowledged write")]
+    [InlineData(nameof(IndexFaults.IgnoresLaterMatches), 2, "has other entries than the model")]
     [InlineData(nameof(IndexFaults.QuietPastIntent), 2, "misses an acknowledged write")]
     [InlineData(nameof(IndexFaults.NoWait), 1, "misses an acknowledged write")]
     public void An_error_is_noticed(string error, int seed, string property)
