@@ -231,8 +231,8 @@ internal sealed class DistributedCommit
     /// Commits in the anchor, and repeats attempts without an answer. A refusal after such an attempt is not final,
     /// because the earlier attempt may still arrive. So the anchor is then asked to abort, and its answer holds for all
     /// attempts. A refusal because of the deadline is final too. If other ranges have prepared, every refusal is
-    /// confirmed in this way: the reason for it may disappear, and the network may deliver the same request again. The
-    /// exception is an anchor that is unavailable or cut off, which can confirm nothing.
+    /// confirmed in this way, as a precaution against a second delivery after the reason has disappeared. An anchor
+    /// that is unavailable or cut off can confirm nothing, so there we rely on Orleans delivering a call at most once.
     /// </summary>
     private async Task<CommitOutcome> CommitAsync(Timestamp after, TimeBudget budget)
     {
