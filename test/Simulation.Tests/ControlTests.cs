@@ -79,6 +79,13 @@ public sealed class ControlTests
             Assert.Null(FullDisksRun.One(seed, Trace.None))
         );
 
+    /// <summary>In these seeds both followers refuse a record that the leader has logged.</summary>
+    [Theory, OnlyInCi]
+    [InlineData(113512532)]
+    [InlineData(113512548)]
+    public void A_leader_keeps_its_lease_while_full_followers_refuse_its_records(int seed) =>
+        Assert.Null(FullDisksRun.One(seed, Trace.None));
+
     [Theory, OnlyInCi]
     [InlineData(nameof(ControlFaults.HandOverToFull), 4, "hands over to a full node")]
     [InlineData(nameof(ControlFaults.UnloadWithoutRoom), 4, "reading all keys")]

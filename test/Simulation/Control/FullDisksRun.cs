@@ -5,8 +5,8 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Control;
 
 /// <summary>
-/// All disks fill at once, at any point of a segment, and writes use up what the logs have left. Reads must go on under
-/// the same leader, also after a pause, and writes must return with the room.
+/// All disks fill at once, at any point of a segment, and writes use up what the logs have left. Reads must go on,
+/// also after a pause, and writes must return with the room.
 /// </summary>
 internal static class FullDisksRun
 {
@@ -47,7 +47,9 @@ internal static class FullDisksRun
             keys.Write(1);
         cluster.Expect(cluster.Serving(range) is not { NoRoomReason: null }, "writes use the reserve");
         cluster.Wait(TimeSpan.FromSeconds(12)); // the last writes run out of time
-        cluster.Expect(cluster.Handovers is [], "a full leader hands over to a full node");
+
+        // A checkpoint can give a node enough room back, and then that node should lead.
+        cluster.Expect(!cluster.Handovers.Exists(each => each.AreBothFull), "a full leader hands over to a full node");
         cluster.Expect(keys.FindMissing() is [], "a key is lost on full disks");
         cluster.Wait(3 * cluster.Profile.UnloadIdleAfter);
         cluster.Expect(keys.FindMissing() is [], "a key is lost on idle, full disks");

@@ -64,10 +64,14 @@ internal sealed class WatchedLeaders(SimulatedCluster cluster, NodeProcess node,
         if (cluster.IsScripted(leader.Range) && !leader.ShouldGiveUp)
             return;
         var leads = host.FindContender(leader.Range) == leader;
+        var areBothFull = IsFull(node.Name) && IsFull(transferee);
         await host.HandOverAsync(leader, transferee);
         if (!leads)
             return;
-        cluster.Handovers.Add((leader.Range, node.Name, transferee, cluster.World.Elapsed));
+        cluster.Handovers.Add((leader.Range, node.Name, transferee, areBothFull, cluster.World.Elapsed));
         node.GetRequest(leader.Range); // of a client that has not heard of the handover
     }
+
+    private bool IsFull(string name) =>
+        cluster.MachineOf(name) is { IsUp: true, Program.Storage.Room.FullReason: not null };
 }

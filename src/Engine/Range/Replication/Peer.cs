@@ -138,4 +138,7 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next, long now)
 
     /// <summary>Whether it has refused records for that reason.</summary>
     public bool LacksRoomForRecords => IsDiskFull && LastOutcome == AppendOutcome.Unable;
+
+    /// <summary>Whether its last answer was such a refusal, so that the next append is a heartbeat.</summary>
+    public bool HasJustRefused { get; set; }
 }

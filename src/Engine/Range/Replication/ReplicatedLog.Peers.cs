@@ -122,6 +122,15 @@ internal sealed partial class ReplicatedLog
         )
             return false;
         var prevEpoch = prev >= _start ? Epoch : _startPrevEpoch;
+
+        // A refusal does not renew the lease. Without a heartbeat after it, a leader whose followers are full would
+        // give the range up, and nobody could be elected.
+        if (peer.HasJustRefused)
+        {
+            request = Request(peer, prev, prevEpoch, default, prev);
+            return true;
+        }
+
         var index = _window.IndexOf(peer.Next);
         if (index < 0 && peer.Next <= _sealed)
             return false;
@@ -308,10 +317,15 @@ internal sealed partial class ReplicatedLog
     private DeposedException? TakeAnswer(Peer peer, AppendRequest request, Sending sending, AppendAnswer? answer)
     {
         Debug.Assert(_gate.IsHeldByCurrentThread);
-        peer.LastOutcome = answer?.Outcome;
-        peer.Detail = answer?.Detail;
-        peer.IsSilent = answer is null;
-        Room.Note(peer, answer);
+
+        // That a heartbeat is accepted does not show that the refused records would fit.
+        if (!(peer.HasJustRefused && request.Records.IsEmpty && answer?.Outcome == AppendOutcome.Accepted))
+        {
+            (peer.LastOutcome, peer.Detail, peer.IsSilent) = (answer?.Outcome, answer?.Detail, answer is null);
+            Room.Note(peer, answer);
+        }
+
+        peer.HasJustRefused = answer is { Outcome: AppendOutcome.Unable, IsDiskFull: true };
         if (answer is null)
         {
             peer.Lag.NoteSilence(Needed, _time.GetTimestamp());
