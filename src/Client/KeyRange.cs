@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Client.Core.Bulk;
 
 namespace GrainDb.Client;
 
@@ -65,6 +66,11 @@ public sealed class KeyRange
 
     /// <summary>The parameters of the bounds, without the order.</summary>
     internal string Bounds => _query.TrimStart('&');
+
+    internal Interval Interval => new(Start.Bytes, _end.Bytes);
+
+    internal static KeyRange Of(Interval keys) =>
+        Between(new Key(keys.Start), keys.End.IsEmpty ? default(Key?) : new Key(keys.End));
 
     /// <summary>The query of the first page.</summary>
     internal string ToQuery(int pageSize) => $"?limit={pageSize}{_query}{(IsDescending ? "&reverse=true" : "")}";

@@ -158,25 +158,67 @@ public sealed partial class Keyspace<T>
     public Task<long> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken = default) =>
         DeleteRangeAsync(range, progress: null, cancellationToken);
 
+    /// <param name="range">Which keys.</param>
+    /// <param name="asOf">Null for the present.</param>
+    /// <param name="progress">Gets the keys so far, and their share of the whole if that is known.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
     internal async Task<long> CountAsync(
         KeyRange range,
         string? asOf,
-        Action<long>? progress,
+        Action<long, double?>? progress,
         CancellationToken cancellationToken
     )
     {
         ArgumentNullException.ThrowIfNull(range);
-        var path = Call.WithQuery($"/v1/count/{UrlPath.Segment(Name)}", range.Bounds);
-        path = Call.WithQuery(path, asOf is null ? "" : $"asOf={Uri.EscapeDataString(asOf)}");
-        var (count, cursor) = (0L, default(string));
-        do
+
+        // The snapshot holds for the whole interval only if its request names the whole interval.
+        var call = CountCall(range, asOf, cursor: null);
+        var first = await SendAsync(call, cancellationToken);
+        if (first.Cursor is null)
+            return first.Count;
+
+        // At a weaker level the nodes choose which replicas can serve the rest.
+        if (_level != ReadLevel.Linearizable || await TryCutAsync(range, call, cancellationToken) is not { } parts)
         {
-            var call = Read(Call.WithCursor(path, cursor)).Named("count", Name).ScanningFrom(LeaderOfRead(range.Start));
-            var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.CountPage);
-            (count, cursor) = (count + page.Count, page.Cursor);
-            progress?.Invoke(count);
-        } while (cursor is not null);
+            var sum = first.Count;
+            await foreach (var counted in PagesAsync(range, asOf, first.Cursor, cancellationToken))
+            {
+                sum += counted;
+                progress?.Invoke(sum, null);
+            }
+
+            return sum;
+        }
+
+        // The parts count the first page's keys again, because a cursor does not tell where it stands.
+        var count = await IntervalParts.CountAsync(
+            parts,
+            (part, token) => PagesAsync(KeyRange.Of(part), first.ReadTimestamp, cursor: null, token),
+            progress,
+            cancellationToken
+        );
+
+        // If the keyspace was deleted and created again meanwhile, parts have found it empty. Only a cursor is refused.
+        await SendAsync(CountCall(range, asOf, first.Cursor), cancellationToken);
         return count;
+
+        async IAsyncEnumerable<long> PagesAsync(
+            KeyRange keys,
+            string? snapshot,
+            string? cursor,
+            [EnumeratorCancellation] CancellationToken token
+        )
+        {
+            do
+            {
+                var page = await SendAsync(CountCall(keys, snapshot, cursor), token);
+                yield return page.Count;
+                cursor = page.Cursor;
+            } while (cursor is not null);
+        }
+
+        async Task<CountPage> SendAsync(Call asked, CancellationToken token) =>
+            (await _transport.SendAsync(asked, token)).Read(WireJson.Default.CountPage);
     }
 
     internal async Task<long> DeleteRangeAsync(
@@ -186,27 +228,64 @@ public sealed partial class Keyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(range);
-        var path = $"/v1/delete/{UrlPath.Segment(Name)}?{(range.IsAll ? "all=true" : range.Bounds)}";
-        var (deleted, cursor) = (0L, default(string));
-        do
+        var (deleted, hasBegun) = (0L, false);
+
+        // The first step names the whole interval, so the node can refuse bounds that look like a mistake.
+        var (first, next) = await StepAsync(range, cursor: null);
+        var parts = next is null ? null : await TryCutAsync(range, first, cancellationToken);
+
+        // A part costs a commit even if it is empty, so parts begin only after as many steps as there are parts.
+        for (var steps = 1; next is not null && (parts is null || steps < parts.Count); steps++)
+            (_, next) = await StepAsync(range, next);
+        if (next is null)
+            return deleted;
+
+        // The step of a part goes to its leader, and commits in that range alone.
+        foreach (var part in parts!)
         {
+            string? cursor = null;
+            do (_, cursor) = await StepAsync(KeyRange.Of(part), cursor);
+            while (cursor is not null);
+        }
+
+        return deleted;
+
+        async Task<(Call Call, string? Cursor)> StepAsync(KeyRange keys, string? cursor)
+        {
+            var path = $"/v1/delete/{UrlPath.Segment(Name)}?{(keys.IsAll ? "all=true" : keys.Bounds)}";
             var call = Call.Write(HttpMethod.Post, Call.WithCursor(path, cursor), session: _session)
-                .Named("delete_range", Name);
+                .Named("delete_range", Name)
+                .ScanningFrom(new(Name, keys.Start));
+            DeletedPage page;
             try
             {
-                var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.DeletedPage);
-                (deleted, cursor) = (deleted + page.Deleted, page.Cursor);
+                page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.DeletedPage);
             }
             catch (GrainDbException failed)
-                when (failed.Outcome == Outcome.Applied || (failed.Outcome == Outcome.NotApplied && cursor is not null))
+                when (failed.Outcome == Outcome.Applied || (failed.Outcome == Outcome.NotApplied && hasBegun))
             {
                 // That outcome is one step's. The count proves nothing, because a repeated step may not know its own.
                 throw new GrainDbException(failed.Failure with { Outcome = Outcome.Unknown }, failed);
             }
 
+            (deleted, hasBegun) = (deleted + page.Deleted, true);
             progress?.Invoke(deleted);
-        } while (cursor is not null);
-        return deleted;
+            return (call, page.Cursor);
+        }
+    }
+
+    private Call CountCall(KeyRange range, string? asOf, string? cursor)
+    {
+        var path = Call.WithQuery($"/v1/count/{UrlPath.Segment(Name)}", range.Bounds);
+        path = Call.WithQuery(path, asOf is null ? "" : $"asOf={Uri.EscapeDataString(asOf)}");
+        return Read(Call.WithCursor(path, cursor)).Named("count", Name).ScanningFrom(LeaderOfRead(range.Start));
+    }
+
+    /// <summary>Asks the endpoint that has just answered where the ranges begin; null if that gives no parts.</summary>
+    private async Task<List<Interval>?> TryCutAsync(KeyRange range, Call answered, CancellationToken cancellationToken)
+    {
+        var starts = await _transport.Layouts.ReadStartsAsync(answered.SentTo!, Name).WaitAsync(cancellationToken);
+        return IntervalParts.Cut(range.Interval, starts) is { Count: > 1 } parts ? parts : null;
     }
 
     private Task<Answer> AskForPageAsync(

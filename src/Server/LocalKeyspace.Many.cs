@@ -130,10 +130,30 @@ public sealed partial class LocalKeyspace<T>
     /// </summary>
     public async Task<long> CountAsync(LocalKeyRange range, CancellationToken cancellationToken = default)
     {
-        long count = 0;
-        await foreach (var page in ReadPagesAsync(KeysOf(range) with { CountOnly = true }, cancellationToken))
-            count += page.Counted + page.Items.Count;
-        return count;
+        // The first page is short, because it finds the snapshot and may have to be read twice.
+        var query = KeysOf(range) with { CountOnly = true, Reverse = false };
+        var first = await ReadPageAsync(query, cancellationToken);
+        if (first.ResumeKey is not { } resume)
+            return CountOf(first);
+
+        var rest = new Interval(resume, query.End.GetValueOrDefault());
+        var parts = IntervalParts.Cut(rest, await _node.FindStartsAsync(Name, cancellationToken));
+        return CountOf(first) + await IntervalParts.CountAsync(parts, CountPages, progress: null, cancellationToken);
+
+        IAsyncEnumerable<long> CountPages(Interval part, CancellationToken token) =>
+            ReadPagesAsync(
+                    query with
+                    {
+                        AsOf = first.ReadTimestamp,
+                        Limit = IntervalsApi.MaxCountedKeys,
+                        ResumeKey = part.Start.ToArray(),
+                        End = part.End.IsEmpty ? query.End : part.End,
+                    },
+                    token
+                )
+                .Select(CountOf);
+
+        static long CountOf(ScanResult page) => page.Counted + page.Items.Count;
     }
 
     /// <summary>
@@ -187,18 +207,14 @@ public sealed partial class LocalKeyspace<T>
 
     internal IAsyncEnumerable<ScanResult> ReadPagesAsync(ScanQuery query, CancellationToken cancellationToken) =>
         ReadAhead.PagesAsync<ScanResult>(
-            before => ReadPageAsync(before is null ? query : Behind(before, query), cancellationToken),
+            before =>
+                ReadPageAsync(
+                    before is null ? query : query with { AsOf = before.ReadTimestamp, ResumeKey = before.ResumeKey },
+                    cancellationToken
+                ),
             page => page.ResumeKey is null,
             cancellationToken
         );
-
-    private static ScanQuery Behind(ScanResult page, ScanQuery query) =>
-        query with
-        {
-            AsOf = page.ReadTimestamp,
-            ResumeKey = page.ResumeKey,
-            Limit = query.CountOnly ? IntervalsApi.MaxCountedKeys : query.Limit,
-        };
 
     private async Task<ScanResult> ReadPageAsync(ScanQuery query, CancellationToken cancellationToken) =>
         await _node.RunAsync(

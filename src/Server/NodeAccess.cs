@@ -59,6 +59,16 @@ internal sealed class NodeAccess(
 
     public TimeSpan Timeout => timeout;
 
+    /// <summary>Returns the first keys of the ranges; none if they are unknown, or if ranges divide hashes.</summary>
+    public async Task<IEnumerable<byte[]>> FindStartsAsync(string keyspace, CancellationToken cancellationToken)
+    {
+        var directory = services.GetRequiredService<IKeyspaceDirectory>();
+        var found = await RunAsync(() => directory.FindAsync(keyspace, timeout, cancellationToken), cancellationToken);
+        return found?.Partitioning == KeyspacePartitioning.Range && directory.FindLayout(keyspace) is { } layout
+            ? layout.Ranges.Select(range => range.Start)
+            : [];
+    }
+
     /// <exception cref="GrainDbException">The result is a failure.</exception>
     public static T Require<T>(T result)
         where T : IFailable<T> => result.Failure is { } failure ? throw new GrainDbException(failure) : result;

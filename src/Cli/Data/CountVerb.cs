@@ -27,17 +27,27 @@ internal sealed class CountVerb : KeyspaceVerb
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
         var range = KeyRange.Prefix(ToKey(context, context.Get(_prefix)));
-        long count;
-        using (var progress = context.Output.Progress())
-            count = await Keyspace(context)
-                .CountAsync(
-                    range,
-                    context.Get(_asOf),
-                    soFar => progress.Show($"{soFar} keys so far"),
-                    cancellationToken
-                );
+        var count = await CountAsync(context.Output, Keyspace(context), range, context.Get(_asOf), cancellationToken);
         Print(context.Output, count);
         return ExitCode.Success;
+    }
+
+    /// <summary>Counts, and shows how far that has come.</summary>
+    public static async Task<long> CountAsync(
+        Output output,
+        Keyspace<Blob> keyspace,
+        KeyRange range,
+        string? asOf,
+        CancellationToken cancellationToken
+    )
+    {
+        using var progress = output.Progress();
+        return await keyspace.CountAsync(
+            range,
+            asOf,
+            (soFar, share) => progress.Show($"{soFar} keys so far", share),
+            cancellationToken
+        );
     }
 
     public static void Print(Output output, long count) =>

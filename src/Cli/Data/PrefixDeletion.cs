@@ -51,7 +51,7 @@ internal sealed class PrefixDeletion
     {
         if (context.Get(_dryRun))
         {
-            var count = await keyspace.CountAsync(range, cancellationToken);
+            var count = await CountVerb.CountAsync(context.Output, keyspace, range, asOf: null, cancellationToken);
             context.Output.Result(new { deleted = 0, wouldDelete = count }, $"Would delete {Keys(count)}.");
             return;
         }

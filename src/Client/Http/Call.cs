@@ -204,7 +204,7 @@ internal sealed class Call
         return this;
     }
 
-    /// <summary>Marks a scan, a count or a query. The leader of its first key answers it best.</summary>
+    /// <summary>Marks a scan, count, query or deletion. The leader of its first key answers it best.</summary>
     /// <param name="bound">Where it begins; null if any node does.</param>
     /// <param name="isDescending">Whether it reads the keys below that bound.</param>
     public Call ScanningFrom(QualifiedKey? bound, bool isDescending = false)

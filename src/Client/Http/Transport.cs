@@ -51,6 +51,8 @@ internal sealed class Transport : IDisposable
 
     public TimeProvider Time => _time;
 
+    public LayoutReader Layouts => _layouts;
+
     /// <summary>Null if the client goes to no leaders, or has only one endpoint now.</summary>
     public Leaders? Leaders => _endpoints.Count > 1 ? _leaders : null;
 

@@ -50,7 +50,7 @@ internal sealed record GroupDocument(JsonElement Value, long Count, decimal Sum,
 internal sealed record IndexDocument(string State, long PassedKeys = 0);
 
 /// <summary>The keys that one request counted.</summary>
-internal sealed record CountPage(long Count, string? Cursor);
+internal sealed record CountPage(long Count, string ReadTimestamp, string? Cursor);
 
 /// <summary>The keys that one request deleted.</summary>
 internal sealed record DeletedPage(long Deleted, string? Cursor);

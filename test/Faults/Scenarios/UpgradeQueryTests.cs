@@ -113,7 +113,7 @@ public sealed class UpgradeQueryTests
     /// <summary>A leader of 0.6.0 returns its keys for a count, and computes no entries for a build.</summary>
     private static async Task AssertChoresAsync(FaultCluster cluster)
     {
-        const int PerRange = 1_100;
+        const int PerRange = 1_500;
         foreach (var node in cluster.Nodes)
         {
             using var client = Connect(node);
@@ -126,9 +126,11 @@ public sealed class UpgradeQueryTests
             Assert.Equal(Orders.Length + (3 * PerRange), await orders.CountAsync(KeyRange.Prefix("r"), Token));
             var page = await orders.Query("r").Where(each => each.Customer == "many").PageAsync(10_000, null, Token);
             Assert.Equal(("customers", 3 * PerRange), (page.Index, page.Items.Count));
-            foreach (var prefix in prefixes)
-                Assert.Equal(PerRange, await orders.DeleteRangeAsync(KeyRange.Prefix(prefix), Token));
-            Assert.Equal(Orders.Length, await orders.CountAsync(KeyRange.Prefix("r"), Token));
+
+            // Its first steps follow one cursor, and the others go to the ranges one by one.
+            Assert.Equal(Orders.Length + (3 * PerRange), await orders.DeleteRangeAsync(KeyRange.Prefix("r"), Token));
+            Assert.Equal(0, await orders.CountAsync(KeyRange.Prefix("r"), Token));
+            await FillAsync(node);
             await orders.DeleteIndexAsync("customers", Token);
         }
     }

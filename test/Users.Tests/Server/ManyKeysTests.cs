@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keyspaces;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -38,13 +39,36 @@ public sealed class ManyKeysTests(UserSilo silo)
         Assert.Equal([0, 1, 2, 3, 4], first.Items.Concat(second.Items).Select(entry => entry.Value));
     }
 
-    [Fact, OnlyInCi]
-    public async Task A_count_goes_on_behind_its_short_first_page()
+    [Theory, OnlyInCi]
+    [InlineData(KeyspacePartitioning.Range)]
+    [InlineData(KeyspacePartitioning.Hash)]
+    public async Task A_count_goes_on_behind_its_short_first_page(KeyspacePartitioning partitioning)
     {
         const int Keys = 25_000;
-        await _numbers.PutManyAsync(Enumerable.Range(0, Keys).Select(i => ($"counted/{i}", i)), null, Token);
+        var name = $"counted-{(int)partitioning}";
+        byte[][] splitKeys =
+        [
+            [.. "a"u8],
+            [.. "k/2"u8],
+            [.. "k/7"u8],
+            [.. "z"u8],
+        ];
+        await silo.Db.CreateKeyspaceAsync(
+            new KeyspaceDescriptor
+            {
+                Name = name,
+                Partitioning = partitioning,
+                Partitions = splitKeys.Length + 1,
+                SplitKeys = partitioning == KeyspacePartitioning.Range ? splitKeys : [],
+            },
+            Token
+        );
+        var numbers = silo.Db.Keyspace<int>(name);
+        var rows = Enumerable.Range(0, Keys).Select(i => ($"k/{i}", i));
+        await numbers.PutManyAsync([.. rows, ("k", 0), ("k0", 0), ("z", 0)], null, Token);
 
-        Assert.Equal(Keys, await _numbers.CountAsync(LocalKeyRange.Prefix("counted/"), Token));
+        Assert.Equal(Keys, await numbers.CountAsync(LocalKeyRange.Prefix("k/").Reversed(), Token));
+        Assert.Equal(Keys + 3, await numbers.CountAsync(LocalKeyRange.All, Token));
     }
 
     [Fact, OnlyInCi]

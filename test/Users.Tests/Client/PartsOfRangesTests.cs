@@ -1,0 +1,197 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using System.Web;
+using GrainDb.Client.Http;
+
+namespace GrainDb.Client.Tests;
+
+/// <summary>A long count or deletion is cut where ranges begin.</summary>
+public sealed class PartsOfRangesTests(ClusterFixture fixture) : IAsyncLifetime
+{
+    private const int Keys = 6000;
+
+    private static readonly KeyRange Inside = KeyRange.Prefix("k/");
+    private static readonly string[] SplitKeys = ["a", "k/4", "k/5", "k0"];
+
+    private readonly string _name = $"parts-{Guid.NewGuid():N}";
+    private readonly WatchedHandler _network = new();
+    private GrainDbClient _watched = null!;
+
+    private static CancellationToken Ending => TestContext.Current.CancellationToken;
+
+    private Keyspace<long> Direct => fixture.Client.Keyspace<long>(_name);
+
+    private Keyspace<long> Watched => _watched.Keyspace<long>(_name);
+
+    public ValueTask InitializeAsync()
+    {
+        _watched = new(new Transport(ClusterFixture.OptionsFor(fixture.Cluster), _network, TimeProvider.System));
+        return ValueTask.CompletedTask;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _watched.Dispose();
+        _network.Dispose();
+        await fixture.Client.DeleteKeyspaceAsync(_name, Ending);
+    }
+
+    [Fact]
+    public async Task All_parts_of_a_count_read_the_snapshot_of_its_first_page()
+    {
+        await FillAsync(new { splitKeys = SplitKeys });
+        GiveFirstPageACursor(meanwhile: () => Direct.PutManyAsync([("k/1/late", 1), ("k/9/late", 1)], null, Ending));
+        var shown = new List<(long Keys, double? Share)>();
+
+        var count = await Watched.CountAsync(Inside, asOf: null, (keys, share) => shown.Add((keys, share)), Ending);
+
+        Assert.Equal(Keys, count);
+        Assert.Equal(["k/ k/4", "k/4 k/5", "k/5 k0"], PartsOf("count").Order(StringComparer.Ordinal));
+        Assert.Equal([0, 1 / 3.0, 2 / 3.0, 1], shown.Select(each => each.Share).Distinct());
+        Assert.Equal((Keys, 1), shown[^1]);
+    }
+
+    [Theory, OnlyInCi]
+    [InlineData(false, "keyspace_not_found")]
+    [InlineData(true, "snapshot_too_old")]
+    public async Task A_count_fails_if_its_keyspace_is_deleted_before_the_parts(bool isCreatedAgain, string code)
+    {
+        await FillAsync(new { splitKeys = SplitKeys });
+        GiveFirstPageACursor(meanwhile: () => Task.CompletedTask);
+        var withCursor = _network.Around;
+        _network.Around = async (request, send) =>
+        {
+            var response = await withCursor(request, send);
+            if (request.RequestUri!.AbsolutePath.EndsWith("/layout", StringComparison.Ordinal))
+            {
+                await response.Content.LoadIntoBufferAsync(Ending);
+                await fixture.Client.DeleteKeyspaceAsync(_name, Ending);
+                if (isCreatedAgain)
+                    await fixture.Client.CreateKeyspaceAsync(_name, cancellationToken: Ending);
+            }
+
+            return response;
+        };
+
+        var failed = await Assert.ThrowsAsync<GrainDbException>(() => Watched.CountAsync(Inside, Ending));
+
+        Assert.Equal(code, failed.Code);
+        await fixture.Client.CreateKeyspaceAsync(_name, cancellationToken: Ending);
+    }
+
+    [LongFact]
+    public async Task A_part_goes_on_behind_its_own_first_page()
+    {
+        await FillAsync(new { splitKeys = SplitKeys });
+        await Direct.PutManyAsync(Enumerable.Range(0, 100_001).Select(i => ((Key)$"k/4/{i}", 1L)), null, Ending);
+
+        Assert.Equal(Keys + 100_001, await Watched.CountAsync(Inside, Ending));
+
+        Assert.Equal(["k/ k/4", "k/4 k/5", "k/4 k/5", "k/5 k0"], PartsOf("count").Order(StringComparer.Ordinal));
+    }
+
+    [Fact, OnlyInCi]
+    public async Task A_deletion_with_fewer_steps_than_ranges_is_not_cut()
+    {
+        await FillAsync(new { splitKeys = Enumerable.Range(0, 10).Select(digit => $"k/{digit}") });
+
+        Assert.Equal(Keys, await Watched.DeleteRangeAsync(Inside, Ending));
+
+        Assert.Empty(PartsOf("delete"));
+    }
+
+    [Fact]
+    public async Task A_deletion_takes_one_range_after_the_other_and_stays_within_its_bounds()
+    {
+        await FillAsync(new { splitKeys = SplitKeys });
+
+        Assert.Equal(Keys, await Watched.DeleteRangeAsync(Inside, Ending));
+
+        Assert.Equal(["k/ k/4", "k/4 k/5", "k/5 k0"], PartsOf("delete").Distinct());
+        Assert.Equal(["k", "k0"], await Direct.ScanKeysAsync(KeyRange.All, Ending).ToListAsync(Ending));
+    }
+
+    [Fact, OnlyInCi]
+    public async Task A_deletion_of_all_keys_has_parts_without_a_start_and_without_an_end()
+    {
+        await FillAsync(new { splitKeys = SplitKeys });
+
+        Assert.Equal(Keys + 2, await Watched.DeleteRangeAsync(KeyRange.All, Ending));
+
+        Assert.Equal([" a", "a k/4", "k/4 k/5", "k/5 k0", "k0 "], PartsOf("delete").Distinct());
+        Assert.Equal(0, await Direct.CountAsync(KeyRange.All, Ending));
+    }
+
+    [Fact, OnlyInCi]
+    public async Task A_deletion_whose_first_part_is_refused_does_not_say_that_nothing_happened()
+    {
+        await FillAsync(new { splitKeys = SplitKeys });
+        _network.Around = (request, send) =>
+            request.RequestUri!.Query.Contains("start64=", StringComparison.Ordinal)
+                ? Task.FromResult(new HttpResponseMessage(HttpStatusCode.Forbidden))
+                : send();
+
+        var failed = await Assert.ThrowsAsync<GrainDbException>(() => Watched.DeleteRangeAsync(Inside, Ending));
+
+        Assert.Equal(Outcome.Unknown, failed.Outcome);
+    }
+
+    [Theory, OnlyInCi]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Without_bounds_of_keys_a_deletion_follows_its_cursor(bool isHashed)
+    {
+        await FillAsync(isHashed ? new { partitioning = "hash", partitions = 4 } : new { splitKeys = SplitKeys });
+        _network.Around = (request, send) =>
+            !isHashed && request.RequestUri!.AbsolutePath.EndsWith("/layout", StringComparison.Ordinal)
+                ? Task.FromResult(new HttpResponseMessage(HttpStatusCode.Forbidden))
+                : send();
+
+        Assert.Equal(Keys + 2, await Watched.DeleteRangeAsync(KeyRange.All, Ending));
+
+        Assert.Empty(PartsOf("delete"));
+    }
+
+    /// <summary>Also stores the neighbours of <see cref="Inside"/>. Each range's first key exists.</summary>
+    private async Task FillAsync(object settings)
+    {
+        using var created = await fixture
+            .Cluster.Nodes[0]
+            .Http.PutAsJsonAsync(new Uri($"/v1/keyspaces/{_name}", UriKind.Relative), settings, Ending);
+        Assert.Equal(HttpStatusCode.Created, created.StatusCode);
+        var keys = Enumerable.Range(0, Keys).Select(number => $"k/{number}").Concat(["k", "k0"]);
+        await Direct.PutManyAsync(keys.Select(key => ((Key)key, 1L)), null, Ending);
+    }
+
+    /// <summary>A count has a cursor of its own only behind 100 000 keys, but it accepts that of a scan.</summary>
+    private void GiveFirstPageACursor(Func<Task> meanwhile) =>
+        _network.Around = async (request, send) =>
+        {
+            var response = await send();
+            var query = HttpUtility.ParseQueryString(request.RequestUri!.Query);
+            if (query["prefix64"] is null || query["cursor"] is not null)
+                return response;
+            var page = (await response.Content.ReadFromJsonAsync<JsonObject>(Ending))!;
+            var scan = await fixture
+                .Cluster.Nodes[0]
+                .Http.GetFromJsonAsync<JsonObject>($"/v1/kv/{_name}?prefix=k/&keysOnly=true&limit=1", Ending);
+            page["cursor"] = scan!["cursor"]!.DeepClone();
+            response.Content = JsonContent.Create(page);
+            await meanwhile();
+            return response;
+        };
+
+    /// <returns>The start and the end of each request that has a start.</returns>
+    private List<string> PartsOf(string route) =>
+        [
+            .. _network
+                .Seen.Where(uri => uri.AbsolutePath == $"/v1/{route}/{_name}")
+                .Select(uri => HttpUtility.ParseQueryString(uri.Query))
+                .Where(query => query["start64"] is not null)
+                .Select(query => $"{Decode(query["start64"])} {Decode(query["end64"])}"),
+        ];
+
+    private static Key Decode(string? key) => new(Base64Url.DecodeFromChars(key));
+}
