@@ -9,7 +9,7 @@ internal static class IntervalParts
     /// <summary>Each keeps the lane of one node busy, so more would let one caller occupy a whole cluster.</summary>
     public const int CountsAtOnce = 2;
 
-    /// <summary>The address of a part has both its bounds, and a range may begin at more bytes than a key has.</summary>
+    /// <summary>A URL has both bounds of a part, and a range may begin at more bytes than a key has.</summary>
     private const int MaxCutBytes = 1024;
 
     /// <param name="whole">The keys.</param>
