@@ -81,10 +81,10 @@ public sealed class ControlTests
 
     /// <summary>In these seeds both followers refuse a record that the leader has logged.</summary>
     [Theory, OnlyInCi]
-    [InlineData(113512532)]
-    [InlineData(113512548)]
+    [InlineData(25)]
+    [InlineData(36)]
     public void A_leader_keeps_its_lease_while_full_followers_refuse_its_records(int seed) =>
-        Assert.Null(FullDisksRun.One(seed, Trace.None));
+        Assert.Null(FullDisksRun.One(seed, Trace.None, mustStick: true));
 
     [Theory, OnlyInCi]
     [InlineData(nameof(ControlFaults.HandOverToFull), 4, "hands over to a full node")]

@@ -57,7 +57,7 @@ internal sealed class SimulatedCluster : IDisposable
     public string[] Names { get; }
 
     public List<(RangeId Range, string Node, ElectionReason Reason)> Campaigns { get; } = [];
-    public List<(RangeId Range, string From, string To, bool AreBothFull, TimeSpan At)> Handovers { get; } = [];
+    public List<(RangeId Range, string From, string To, bool FleesToFull, TimeSpan At)> Handovers { get; } = [];
 
     /// <summary>Gets the node that begins to write.</summary>
     public Action<string>? OnCatalogWrite { get; set; }

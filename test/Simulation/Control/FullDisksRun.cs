@@ -1,6 +1,8 @@
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Control;
 
@@ -12,8 +14,13 @@ internal static class FullDisksRun
 {
     private const int MaxWritesUntilFull = 300;
 
+    private static readonly byte[] Expiring = [.. "expiring"u8];
+
     /// <summary>Returns the first broken property; null if all hold.</summary>
-    public static string? One(int seed, Trace trace)
+    /// <param name="seed">Decides everything.</param>
+    /// <param name="trace">Gets what happens.</param>
+    /// <param name="mustStick">Whether the seed was chosen because followers refuse a logged record in it.</param>
+    public static string? One(int seed, Trace trace, bool mustStick = false)
     {
         var world = new World(seed, trace);
         var profile = Profile.WithFixedRanges(nodes: 3);
@@ -27,33 +34,42 @@ internal static class FullDisksRun
             }
         );
         if (!cluster.HasFailed)
-            Run(cluster, free: reserve * (seed % 4) / 3);
+            Run(cluster, free: reserve * (seed % 4) / 3, mustStick);
         return world.Failures.FirstOrDefault();
     }
 
-    private static void Run(SimulatedCluster cluster, long free)
+    private static void Run(SimulatedCluster cluster, long free, bool mustStick)
     {
         var keys = new ControlKeys(cluster);
         cluster.Create(new() { Name = ControlKeys.Keyspace });
         keys.Write(1 + cluster.Random.Next(60));
         cluster.Wait(TimeSpan.FromSeconds(5));
         var range = keys.Ranges[0].Id;
-        var leader = cluster.Leading(range);
         cluster.Handovers.Clear();
+        cluster.Insist("a key that expires", PutExpiringAsync);
+        var failures = new List<List<Failure>>();
 
         foreach (var node in cluster.Machines)
             (node.Disk.CapacityBytes, node.HadDiskError) = (node.Disk.UsedBytes + free, true);
         for (var count = 0; count < MaxWritesUntilFull && cluster.Serving(range) is { NoRoomReason: null }; count++)
-            keys.Write(1);
+            failures.Add(keys.Write(1));
         cluster.Expect(cluster.Serving(range) is not { NoRoomReason: null }, "writes use the reserve");
         cluster.Wait(TimeSpan.FromSeconds(12)); // the last writes run out of time
+        cluster.Expect(
+            !mustStick || failures.Exists(each => each is [{ Outcome: Outcome.Unknown }]),
+            "no record sticks in this seed any more, so choose another"
+        );
 
         // A checkpoint can give a node enough room back, and then that node should lead.
-        cluster.Expect(!cluster.Handovers.Exists(each => each.AreBothFull), "a full leader hands over to a full node");
+        cluster.Expect(!cluster.Handovers.Exists(each => each.FleesToFull), "a full leader hands over to a full node");
         cluster.Expect(keys.FindMissing() is [], "a key is lost on full disks");
+        cluster.Insist("reading the expired key", async node =>
+            cluster.Expect(!(await ControlKeys.GetAsync(node, Expiring)).Found, "a key outlives its expiry")
+        );
         cluster.Wait(3 * cluster.Profile.UnloadIdleAfter);
         cluster.Expect(keys.FindMissing() is [], "a key is lost on idle, full disks");
 
+        var leader = cluster.Leading(range);
         foreach (var node in cluster.Machines.Where(node => node.Name != leader))
             node.Disk.CapacityBytes = long.MaxValue;
         var before = keys.Acknowledged.Count;
@@ -62,5 +78,14 @@ internal static class FullDisksRun
             cluster.Until(() => keys.Acknowledged.Count > before, TimeSpan.FromSeconds(10)),
             "the nodes with room do not take over the writes"
         );
+    }
+
+    private static async Task PutExpiringAsync(NodeProcess node)
+    {
+        var put = ControlKeys.Put(Expiring) with { TimeToLive = TimeSpan.FromSeconds(10) };
+        var timeout = TimeSpan.FromSeconds(5);
+        var result = await node.Requests.Keys.WriteAsync(ControlKeys.Keyspace, put, default, timeout, default);
+        if (result.Failure is { } failure)
+            throw new GrainDbException(failure);
     }
 }

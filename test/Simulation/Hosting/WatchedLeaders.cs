@@ -64,11 +64,13 @@ internal sealed class WatchedLeaders(SimulatedCluster cluster, NodeProcess node,
         if (cluster.IsScripted(leader.Range) && !leader.ShouldGiveUp)
             return;
         var leads = host.FindContender(leader.Range) == leader;
-        var areBothFull = IsFull(node.Name) && IsFull(transferee);
+
+        // A leader with room may return a range to a node whose last measurement is outdated.
+        var fleesToFull = IsFull(transferee) && (leader.ShouldGiveUp || IsFull(node.Name));
         await host.HandOverAsync(leader, transferee);
         if (!leads)
             return;
-        cluster.Handovers.Add((leader.Range, node.Name, transferee, areBothFull, cluster.World.Elapsed));
+        cluster.Handovers.Add((leader.Range, node.Name, transferee, fleesToFull, cluster.World.Elapsed));
         node.GetRequest(leader.Range); // of a client that has not heard of the handover
     }
 

@@ -45,6 +45,15 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         }
     }
 
+    /// <summary>
+    /// A read of the present stays below the oldest uncommitted record. If full followers refuse that record, the
+    /// moment stands still, perhaps for hours.
+    /// </summary>
+    private bool MayShowExpiredKeys =>
+        leadership.Log?.Room.FullQuorumReason is not null
+        && proposals.OldestRecord is not null
+        && _replica.Store.HasExpiringVersions;
+
     /// <summary>Reads a key if that is possible without waiting.</summary>
     /// <returns>Null if the read would have to wait, even for the gate, or would fail. It then has no effect.</returns>
     public ReadResult? TryRead(RangeRead request)
@@ -54,9 +63,9 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             return null;
         try
         {
-            if (IsPending(request.AsOf) || TryChooseSnapshot(request.AsOf, out var at, out _) is not null)
+            if (IsPending(request.AsOf) || TryChooseSnapshot(request.AsOf, out var at, out var ready) is not null)
                 return null;
-            if (Check(request, at) is not null || FindWriter(request, at) is not null)
+            if (!ready.IsCompleted || Check(request, at) is not null || FindWriter(request, at) is not null)
                 return null;
             if (
                 TryGet(request, at, fetched: null, out _) is not { } result
@@ -106,6 +115,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
 
                 if (ready.IsCompleted)
                     result ??= TryGet(request, at, fetched, out missing);
+                if (request.AsOf.IsZero && MayShowExpiredKeys && HasExpired(result))
+                    (result, ready) = (null, proposals.WhenCommitted());
             }
 
             if (missing is not null && await _replica.FetchAsync(fetched ??= new(), [missing]) is { } unread)
@@ -355,6 +366,9 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         return FindChanged(request);
     }
 
+    private bool HasExpired(ReadResult? read) =>
+        read is { Found: true, ExpiresAt.IsZero: false } && read.ExpiresAt <= _replica.Clock.Now();
+
     /// <summary>
     /// Chooses the timestamp to read. Afterwards no new commit can get a timestamp at or below <paramref name="at"/>.
     /// <paramref name="ready"/> completes when none is being committed either, or none of <paramref name="key"/>.
@@ -374,6 +388,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         if (asOf.IsZero)
         {
             at = proposals.OldestRecord is { } oldest ? oldest.Previous : _replica.Clock.Now();
+            if (key.IsEmpty && MayShowExpiredKeys)
+                ready = proposals.WhenCommitted();
             return null;
         }
 

@@ -124,7 +124,7 @@ internal sealed partial class ReplicatedLog
         var prevEpoch = prev >= _start ? Epoch : _startPrevEpoch;
 
         // A refusal does not renew the lease. Without a heartbeat after it, a leader whose followers are full would
-        // give the range up, and nobody could be elected.
+        // give the range up, although there may be no room to elect another.
         if (peer.HasJustRefused)
         {
             request = Request(peer, prev, prevEpoch, default, prev);
@@ -318,8 +318,9 @@ internal sealed partial class ReplicatedLog
     {
         Debug.Assert(_gate.IsHeldByCurrentThread);
 
-        // That a heartbeat is accepted does not show that the refused records would fit.
-        if (!(peer.HasJustRefused && request.Records.IsEmpty && answer?.Outcome == AppendOutcome.Accepted))
+        // That it takes a heartbeat does not show that the refused records would fit.
+        var isTaken = answer?.Outcome is AppendOutcome.Accepted or AppendOutcome.Recovering;
+        if (!(peer.HasJustRefused && request.Records.IsEmpty && isTaken))
         {
             (peer.LastOutcome, peer.Detail, peer.IsSilent) = (answer?.Outcome, answer?.Detail, answer is null);
             Room.Note(peer, answer);
