@@ -79,8 +79,9 @@ public sealed class SnapshotForMajorityTests
         Assert.InRange(sent, Values * ValueBytes, Values * ValueBytes * 1.2);
         second.Start();
         await second.MayStopAsync(Token);
-        using var ready = await cluster.Http.GetAsync(new Uri($"{behind.Url}/health/ready?include=replicas"), Token);
-        Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
+
+        // The node that is back is getting its ranges, and a probe that meets such a handover is asked again.
+        await behind.AnswersAsync("/health/ready?include=replicas", HttpStatusCode.OK, Token);
         Assert.StartsWith("healthy: 3 of 3 nodes up", await StatusAsync(leader), StringComparison.Ordinal);
     }
 
