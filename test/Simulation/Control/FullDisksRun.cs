@@ -1,5 +1,6 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Hosting;
@@ -60,6 +61,9 @@ internal static class FullDisksRun
             "no record sticks in this seed any more, so choose another"
         );
 
+        if (mustStick)
+            ExpectRefusedReads(cluster, range);
+
         // A checkpoint can give a node enough room back, and then that node should lead.
         cluster.Expect(!cluster.Handovers.Exists(each => each.FleesToFull), "a full leader hands over to a full node");
         cluster.Expect(keys.FindMissing() is [], "a key is lost on full disks");
@@ -79,6 +83,25 @@ internal static class FullDisksRun
             "the nodes with room do not take over the writes"
         );
     }
+
+    /// <summary>A read that waited for the record would outlast its caller in the leader's memory.</summary>
+    private static void ExpectRefusedReads(SimulatedCluster cluster, RangeId range) =>
+        cluster.Insist("reading behind a record that sticks", cluster.Leading(range), async _ =>
+        {
+            var leader = cluster.Serving(range)!;
+            var (generation, now) = (leader.Descriptor.Generation, leader.Replica.Clock.Now());
+            var scan = new RangeScan([], null, default, 10, false, false, 1 << 20, null, generation);
+            Failure?[] answers =
+            [
+                (await leader.ReadAsync(new(Expiring, default, generation))).Failure,
+                (await leader.ScanAsync(scan)).Failure,
+                (await leader.ScanAsync(scan with { AsOf = now })).Failure,
+            ];
+            cluster.Expect(
+                answers.All(each => each?.Detail.Contains("too few of its replicas have room") == true),
+                "a read behind a record that sticks is not told of the full disks"
+            );
+        });
 
     private static async Task PutExpiringAsync(NodeProcess node)
     {

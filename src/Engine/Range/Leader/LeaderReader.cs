@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
@@ -44,15 +45,6 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             return _protection.Oldest;
         }
     }
-
-    /// <summary>
-    /// A read of the present stays below the oldest uncommitted record. If full followers refuse that record, the
-    /// moment stands still, perhaps for hours.
-    /// </summary>
-    private bool MayShowExpiredKeys =>
-        leadership.Log?.Room.FullQuorumReason is not null
-        && proposals.OldestRecord is not null
-        && _replica.Store.HasExpiringVersions;
 
     /// <summary>Reads a key if that is possible without waiting.</summary>
     /// <returns>Null if the read would have to wait, even for the gate, or would fail. It then has no effect.</returns>
@@ -115,8 +107,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
 
                 if (ready.IsCompleted)
                     result ??= TryGet(request, at, fetched, out missing);
-                if (request.AsOf.IsZero && MayShowExpiredKeys && HasExpired(result))
-                    (result, ready) = (null, proposals.WhenCommitted());
+                if (request.AsOf.IsZero && MayShowExpiredKeys(out var stuck) && HasExpired(result))
+                    return ReadResult.Failed(leadership.FullDisk(stuck));
             }
 
             if (missing is not null && await _replica.FetchAsync(fetched ??= new(), [missing]) is { } unread)
@@ -366,6 +358,15 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         return FindChanged(request);
     }
 
+    /// <summary>
+    /// A read of the present stays below the oldest uncommitted record. If full followers refuse that record, the
+    /// moment stands still, perhaps for hours.
+    /// </summary>
+    private bool MayShowExpiredKeys([NotNullWhen(true)] out string? reason) =>
+        (reason = leadership.Log?.Room.FullQuorumReason) is not null
+        && proposals.OldestRecord is not null
+        && _replica.Store.HasExpiringVersions;
+
     private bool HasExpired(ReadResult? read) =>
         read is { Found: true, ExpiresAt.IsZero: false } && read.ExpiresAt <= _replica.Clock.Now();
 
@@ -388,17 +389,20 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         if (asOf.IsZero)
         {
             at = proposals.OldestRecord is { } oldest ? oldest.Previous : _replica.Clock.Now();
-            if (key.IsEmpty && MayShowExpiredKeys)
-                ready = proposals.WhenCommitted();
-            return null;
+            return key.IsEmpty && MayShowExpiredKeys(out var stuck) ? leadership.FullDisk(stuck) : null;
         }
 
         if (!_replica.Store.CanReadAt(asOf))
             return RangeFailures.TooOld(asOf, _replica.Store);
         if (!TransactionFaults.NoWatermark && !_replica.Clock.TryReceive(asOf))
             return RangeFailures.Invalid($"{asOf} is too far ahead of this node's clock");
-        if (IsPending(asOf) && (key.IsEmpty || proposals.MayChange(key)))
-            ready = proposals.WhenCommitted();
+        if (!IsPending(asOf) || !(key.IsEmpty || proposals.MayChange(key)))
+            return null;
+
+        // Full followers may refuse the record for hours, and a read that waited here would outlast its caller.
+        if (leadership.Log?.Room.FullQuorumReason is { } full)
+            return leadership.FullDisk(full);
+        ready = proposals.WhenCommitted();
         return null;
     }
 
