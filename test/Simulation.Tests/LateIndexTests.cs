@@ -107,7 +107,7 @@ public sealed class LateIndexTests : IDisposable
         Assert.Equal(_calm.Expect(Rare), KeysOf(Await(Begin(Rare, TimeSpan.FromSeconds(1)))));
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public void Waiting_queries_take_the_index_when_it_has_caught_up()
     {
         BeginBuild();

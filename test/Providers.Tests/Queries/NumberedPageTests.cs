@@ -17,7 +17,7 @@ public sealed class NumberedPageTests(Hosts hosts) : IDisposable
 
     public void Dispose() => _client.Dispose();
 
-    [Theory, InlineData(Form.Reflected), InlineData(Form.Generated)]
+    [Theory, OnlyInCi, InlineData(Form.Reflected), InlineData(Form.Generated)]
     [InlineData(Form.Newtonsoft), InlineData(Form.SystemJson)]
     public async Task A_part_is_what_LINQ_cuts_from_the_whole_list(Form form)
     {

@@ -23,7 +23,7 @@ public sealed class ClusterVerbTests(CliCluster fixture)
         Assert.Matches(@"ADDRESS +VERSION\n", run.Text);
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task Status_shows_the_load_of_each_node()
     {
         await _user.SucceedsAsync("keyspace", "create", "loaded");
