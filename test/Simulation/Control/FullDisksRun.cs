@@ -1,5 +1,6 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
@@ -91,11 +92,14 @@ internal static class FullDisksRun
             var leader = cluster.Serving(range)!;
             var (generation, now) = (leader.Descriptor.Generation, leader.Replica.Clock.Now());
             var scan = new RangeScan([], null, default, 10, false, false, 1 << 20, null, generation);
+            var missing = ControlKeys.Put([.. "missing"u8]) with { Kind = WriteKind.Delete, Value = default };
+            cluster.Expect(leader.TryRead(new(Expiring, default, generation)) is null, "a key outlives its expiry");
             Failure?[] answers =
             [
                 (await leader.ReadAsync(new(Expiring, default, generation))).Failure,
                 (await leader.ScanAsync(scan)).Failure,
                 (await leader.ScanAsync(scan with { AsOf = now })).Failure,
+                (await leader.WriteAsync(new([missing], generation))).Failure,
             ];
             cluster.Expect(
                 answers.All(each => each?.Detail.Contains("too few of its replicas have room") == true),

@@ -55,9 +55,10 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             return null;
         try
         {
-            if (IsPending(request.AsOf) || TryChooseSnapshot(request.AsOf, out var at, out var ready) is not null)
+            // Without the key, the choice fails whenever any key may have expired. Only ReadAsync looks at this one.
+            if (IsPending(request.AsOf) || TryChooseSnapshot(request.AsOf, out var at, out _) is not null)
                 return null;
-            if (!ready.IsCompleted || Check(request, at) is not null || FindWriter(request, at) is not null)
+            if (Check(request, at) is not null || FindWriter(request, at) is not null)
                 return null;
             if (
                 TryGet(request, at, fetched: null, out _) is not { } result

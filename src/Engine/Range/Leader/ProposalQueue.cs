@@ -278,6 +278,10 @@ internal sealed class ProposalQueue(Leadership leadership)
     public ValueTask<WriteResult> Answer(WriteResult result, bool dependsOnProposal)
     {
         Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+
+        // Full followers may refuse the proposal for hours, and the answer would stay here after its caller has left.
+        if (dependsOnProposal && leadership.Log!.Room.FullQuorumReason is { } full)
+            return new(WriteResult.Failed(leadership.FullDisk(full)));
         return dependsOnProposal ? new(WaitFor(result))
             : leadership.Log!.MayAnswer(_replica.Clock.Last) ? new(result)
             : new(ConfirmAsync(result));
