@@ -63,17 +63,9 @@ public sealed class StepsUnderOperationsTests : IAsyncDisposable
         for (var node = 0; node < Cluster.Nodes.Count; node++)
             Cluster.SetFreeBytes(node, 0);
 
-        // A full leader hands over to a voter that has not refused yet. That ends when both followers have.
-        var range = $"GET /v1/ranges/{await RangeOfAsync("small")}";
-        await Cluster.UntilAsync(async () =>
-            await IsRefusedAsync(100_000)
-            && await SendAsync(First, range, 200) is var found
-            && found.TryGetProperty("leader", out var leader)
-            && found
-                .GetProperty("replicas")
-                .EnumerateArray()
-                .All(replica => Text(replica, "state") == "readOnly" || Text(replica, "node") == leader.GetString())
-        );
+        // The full leader keeps the range, and takes smaller writes until they have used up its segment.
+        foreach (var bytes in (int[])[100_000, 5_000, 300, 0])
+            await Cluster.UntilAsync(() => IsRefusedAsync(bytes));
         _goesOn.SetResult();
         Assert.True(await IsRefusedAsync(0));
 
