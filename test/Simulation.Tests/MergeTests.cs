@@ -69,6 +69,11 @@ public sealed class MergeTests
     public void A_scenario_keeps_its_promises_on_one_node_and_on_three(MergeScenario scenario) =>
         Assert.All([1, 2], seed => Assert.Null(MergeScenarios.One(scenario, seed, Trace.None)));
 
+    /// <summary>In this seed a node must campaign while it still lists the leader that a split has ended.</summary>
+    [Fact, OnlyInCi]
+    public void A_range_gets_a_leader_right_after_its_split() =>
+        Assert.Null(MergeScenarios.One(MergeScenario.KeptSplits, 15149440, Trace.None));
+
     [Theory, OnlyInCi]
     [InlineData(nameof(MergingFaults.KeepReserve), MergeScenario.DeleteOnFullDisks, "a shorter retention")]
     [InlineData(nameof(MergingFaults.IgnoreFullCatalog), MergeScenario.SplitBesideFullCatalog, "a range is split")]

@@ -21,7 +21,8 @@ internal sealed class LeaderCampaign(
     /// <returns>Why this node does not lead; null if it does.</returns>
     public async Task<Failure?> RunAsync(RangeId range, ElectionReason reason)
     {
-        if (host.FindLeader(range) is not null)
+        // A leader that has ended, as after a split, stays listed for a moment.
+        if (host.FindLeader(range) is { Ended.IsCompleted: false })
             return null;
         try
         {
