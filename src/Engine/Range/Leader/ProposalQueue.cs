@@ -280,7 +280,12 @@ internal sealed class ProposalQueue(Leadership leadership)
         Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
 
         // Full followers may refuse the proposal for hours, and the answer would stay here after its caller has left.
-        if (dependsOnProposal && leadership.Log!.Room.FullQuorumReason is { } full)
+        // But a refusal says that nothing was applied, so it must not replace an unknown outcome.
+        if (
+            dependsOnProposal
+            && result.Failure is not { Outcome: Outcome.Unknown }
+            && leadership.Log!.Room.FullQuorumReason is { } full
+        )
             return new(WriteResult.Failed(leadership.FullDisk(full)));
         return dependsOnProposal ? new(WaitFor(result))
             : leadership.Log!.MayAnswer(_replica.Clock.Last) ? new(result)
