@@ -1,14 +1,16 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Planning;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Disks;
 
 namespace GrainDb.Simulation.Tests;
 
-/// <summary>Moves that few seeds reach. Each must end, and must stand still with its deliberate error.</summary>
+/// <summary>Moves that few seeds reach. Each must end, unless it has a deliberate error.</summary>
 public sealed class VoterChangeTests
 {
     [Theory, OnlyInCi]
@@ -44,6 +46,31 @@ public sealed class VoterChangeTests
             StallRepairOfLastVoter(cluster, range);
             return MoveLastVoter(cluster, range);
         });
+
+    [Fact]
+    public void A_range_moves_to_a_node_whose_start_could_not_delete_the_replica_of_an_earlier_attempt() =>
+        Assert.Empty(
+            FailuresOf(
+                (cluster, range) =>
+                {
+                    var newcomer = cluster.MachineOf(cluster.Names.Except(range.Nodes).Single());
+                    var (storage, earlier) = (newcomer.Program.Storage, cluster.NewId());
+                    PlannedReplica planned = new(range.Id, earlier, RangeConfiguration.Unknown);
+                    Assert.Null(storage.CreateReplicas(new(storage.Identity.Incarnation, [planned])));
+                    Assert.True(storage.RetireReplica(range.Id, earlier));
+                    newcomer.Kill();
+                    var target = MoveLastVoter(cluster, range);
+
+                    newcomer.HadDiskError = true;
+                    newcomer.Disk.Faults = call =>
+                        call.Kind == DiskOperationKind.DeleteDirectory ? DiskFault.InputOutput : DiskFault.None;
+                    newcomer.Start();
+                    newcomer.Disk.Faults = _ => DiskFault.None;
+                    Assert.True(newcomer.Holds(range.Id));
+                    return target;
+                }
+            )
+        );
 
     [Theory]
     [InlineData(null, true)]

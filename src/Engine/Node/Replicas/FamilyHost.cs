@@ -149,10 +149,11 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
             Replica = replica,
             State = ReplicaState.Idle,
         };
-        if (FindSlot(range) is not { } slot)
-            return idle; // nobody has needed it since the node started
-        if (slot.Logged is null && Storage.IsRetired(range, replica))
+        var slot = FindSlot(range);
+        if (slot?.Logged is null && Storage.IsRetired(range, replica))
             return idle with { State = ReplicaState.Broken, Detail = "its files are being deleted" };
+        if (slot is null)
+            return idle; // nobody has needed it since the node started
         if (slot.Broken is { } broken)
             return idle with { State = ReplicaState.Broken, Detail = broken.Detail };
         if (slot.Life.UnmendedReason is { } reason)
