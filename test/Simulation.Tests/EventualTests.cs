@@ -146,6 +146,34 @@ public sealed class EventualTests
         Assert.Empty(cluster.World.Failures);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_replica_that_was_set_aside_half_way_is_not_reported_as_damaged(bool isKilled)
+    {
+        using var cluster = new SimulatedCluster(new(seed: 1, Trace.None), new EventualProfile().ToCluster());
+        var (keyspace, left) = (new EventualKeyspace(cluster), cluster.MachineOf("node2"));
+        keyspace.Create(firstPlace: 1);
+        var row = keyspace.Partitions[0];
+        var replica = row.On(left.Name)!.Id;
+        left.HadDiskError = true;
+        left.Disk.Faults = call =>
+            call.Path.Contains("manifest", StringComparison.Ordinal) ? DiskFault.InputOutput : DiskFault.None;
+        cluster.Change(view => OperationRows.RowsOf(view, new(row, ["node5", "node3", "node4"], default), ""));
+        cluster.Wait(TimeSpan.FromSeconds(8));
+        Task? attempt = null;
+        cluster.Begin(left.Program, node => (attempt = node.Node.Replicas.Eventual.SetAsideAsync(row.Id, replica)));
+        Assert.True(cluster.Until(() => attempt is { IsFaulted: true }, SimulatedCluster.EndsWithin));
+
+        left.Disk.Faults = _ => DiskFault.None;
+        if (isKilled)
+            left.Start();
+
+        Assert.True(cluster.Until(() => !keyspace.IsMoving && !left.Holds(row.Id), SimulatedCluster.EndsWithin));
+        Assert.Empty(cluster.World.Failures);
+        Assert.NotEmpty(left.Disk.ListFiles(left.Program.Storage.AsidePathOf(row.Id, replica)));
+    }
+
     [Fact, OnlyInCi]
     public void A_seed_says_everything()
     {

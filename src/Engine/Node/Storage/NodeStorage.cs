@@ -263,9 +263,13 @@ internal sealed class NodeStorage
     /// <summary>Where the files of a replica stay that was set aside. Only an operator deletes them.</summary>
     public string AsidePathOf(RangeId range, Guid replica) => $"{DirectoryOf(range)}.aside-{replica:N}";
 
+    /// <summary>Whether <see cref="TrySetAside"/> has moved a replica's files, and none are in their place.</summary>
+    public bool HasFilesAside(RangeId range, Guid replica) =>
+        Files.DirectoryExists(AsidePathOf(range, replica)) && !IsThere(DirectoryOf(range));
+
     /// <summary>
-    /// Removes a replica that is not in use, and keeps its files. After a crash behind the rename, the replica counts
-    /// as damaged, and is set aside again without files.
+    /// Removes a replica that is not in use, and keeps its files. After a crash or a failure behind the rename, the
+    /// replica is still listed, and a second call ends the removal.
     /// </summary>
     /// <returns>False if the node does not have this replica.</returns>
     public bool TrySetAside(RangeId range, Guid replica)

@@ -124,7 +124,13 @@ internal sealed class EventualDeparture(
             return new(DepartureStep.Wait, "the partition's row still names the replica");
         var range = move.Range;
 
-        // A removal that has failed half way goes on. Its replica cannot be opened any more.
+        // A removal that has failed half way goes on. Opening its replica would fail, or would report damage.
+        if (storage.HasFilesAside(range, replica))
+        {
+            await host.SetAsideAsync(range, replica);
+            return new(DepartureStep.SetAside);
+        }
+
         var verdict =
             storage.IsRetired(range, replica) || EventualFaults.DeleteWithoutDeparture
                 ? new(DepartureStep.Delete)
