@@ -161,6 +161,8 @@ public sealed class EventualTests
             call.Path.Contains("manifest", StringComparison.Ordinal) ? DiskFault.InputOutput : DiskFault.None;
         cluster.Change(view => OperationRows.RowsOf(view, new(row, ["node5", "node3", "node4"], default), ""));
         cluster.Wait(TimeSpan.FromSeconds(8));
+
+        // The replica has left, and the node cannot retire it. No key was refused, so the test sets it aside itself.
         Task? attempt = null;
         cluster.Begin(left.Program, node => (attempt = node.Node.Replicas.Eventual.SetAsideAsync(row.Id, replica)));
         Assert.True(cluster.Until(() => attempt is { IsFaulted: true }, SimulatedCluster.EndsWithin));

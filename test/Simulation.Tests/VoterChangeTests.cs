@@ -47,8 +47,10 @@ public sealed class VoterChangeTests
             return MoveLastVoter(cluster, range);
         });
 
-    [Fact]
-    public void A_range_moves_to_a_node_whose_start_could_not_delete_the_replica_of_an_earlier_attempt() =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_range_moves_to_a_node_whose_start_could_not_delete_an_earlier_replica(bool wasOpened) =>
         Assert.Empty(
             FailuresOf(
                 (cluster, range) =>
@@ -57,6 +59,10 @@ public sealed class VoterChangeTests
                     var (storage, earlier) = (newcomer.Program.Storage, cluster.NewId());
                     PlannedReplica planned = new(range.Id, earlier, RangeConfiguration.Unknown);
                     Assert.Null(storage.CreateReplicas(new(storage.Identity.Incarnation, [planned])));
+                    if (wasOpened)
+                        cluster.Begin(newcomer.Program, node => node.Replicas.OpenAsync(range.Id, earlier));
+                    cluster.Wait(TimeSpan.FromMilliseconds(200));
+                    Assert.Equal(wasOpened, storage.FindReplica(range.Id)!.IsOpened);
                     Assert.True(storage.RetireReplica(range.Id, earlier));
                     newcomer.Kill();
                     var target = MoveLastVoter(cluster, range);

@@ -246,12 +246,11 @@ internal sealed class NodeStorage
         }
     }
 
-    /// <summary>Whether a replica's removal has begun. It stays listed while a file cannot be deleted.</summary>
-    public bool IsRetired(RangeId range, Guid replica)
-    {
-        lock (_manifestLock)
-            return Manifest.IsRemoved(range, replica);
-    }
+    /// <summary>
+    /// Whether a replica's removal has begun. It stays listed while a file cannot be deleted. A report asks this of
+    /// every closed replica, so it takes no lock, which each write of the manifest holds until its sync.
+    /// </summary>
+    public bool IsRetired(RangeId range, Guid replica) => Manifest.IsRemoved(range, replica);
 
     /// <summary>Deletes the files of a retired replica that is not in use.</summary>
     public void DeleteReplica(RangeId range, Guid replica)
@@ -269,7 +268,7 @@ internal sealed class NodeStorage
 
     /// <summary>
     /// Removes a replica that is not in use, and keeps its files. After a crash or a failure behind the rename, the
-    /// replica is still listed, and a second call ends the removal.
+    /// replica is still listed, and a second call ends the removal. Whoever opens it before that finds it damaged.
     /// </summary>
     /// <returns>False if the node does not have this replica.</returns>
     public bool TrySetAside(RangeId range, Guid replica)

@@ -21,7 +21,7 @@ namespace GrainDb.Engine.Storage;
 /// The id of a removed replica stays in the manifest while its range exists. It is written before the files are
 /// deleted. So after a crash no half-deleted replica is used, and the id cannot be created again.
 /// </para>
-/// Not thread-safe.
+/// Not thread-safe, except for <see cref="IsRemoved"/>.
 /// </summary>
 internal sealed class ReplicaManifest
 {
@@ -35,7 +35,7 @@ internal sealed class ReplicaManifest
 
     private readonly IWalFileSystem _files;
     private readonly string _path;
-    private Content _content;
+    private volatile Content _content;
 
     // The last write has failed, so the file may differ from the memory.
     private bool _isInDoubt;
