@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Core;
@@ -6,9 +7,41 @@ using GrainDb.Simulation.Disks;
 
 namespace GrainDb.Simulation.Tests;
 
-/// <summary>An operator stops the next node when no replica reports a problem.</summary>
+/// <summary>An operator acts on what the replicas report: stops the next node, or recovers a range.</summary>
 public sealed class ReplicaReportTests
 {
+    [Fact]
+    public void A_report_from_before_a_range_was_created_does_not_say_that_its_replicas_are_lost()
+    {
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(3));
+        cluster.Wait(TimeSpan.FromSeconds(3));
+        var node = cluster[cluster.Names[0]];
+        Assert.Null(Explain(node.Storage.MetaRange)); // asks all nodes for their reports
+        cluster.Create(new() { Name = ControlKeys.Keyspace });
+        var range = new ControlKeys(cluster).Ranges[0];
+
+        Assert.Null(Explain(range));
+
+        // The same holds for replicas that a later row names. Once a new report lacks them too, they are lost.
+        var moved = range with
+        {
+            Replicas = [.. range.Nodes.Select(name => new ReplicaDescriptor(name, cluster.NewId()))],
+        };
+        cluster.Wait(TimeSpan.FromSeconds(1));
+        Assert.Null(Explain(moved));
+        Assert.Contains("has 0 of its 3 voters", Explain(moved), StringComparison.Ordinal);
+
+        string? Explain(RangeDescriptor row)
+        {
+            string? loss = null;
+            cluster.Begin(node, _ =>
+                Task.FromResult(loss = node.Node.Control.Finder.FindMissingVoters(row, isNew: false))
+            );
+            cluster.Wait(TimeSpan.FromMilliseconds(200));
+            return loss;
+        }
+    }
+
     [Fact, OnlyInCi]
     public void A_damaged_replica_never_looks_idle_and_wakes_its_range_to_get_its_vote()
     {

@@ -3,6 +3,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Control;
 
@@ -19,6 +20,9 @@ internal sealed class LeaderFinder
     private readonly Lock _gate = new();
     private readonly RecentReports _reports = new();
     private readonly Dictionary<RangeId, Running> _searches = [];
+
+    // Since when failures have been explained by these voters. An earlier report may be older than their replicas.
+    private readonly Dictionary<RangeId, (ReplicaDescriptor[] Voters, TimeSpan Since)> _explained = [];
     private readonly LeaderLocator _locator;
     private readonly INodes _nodes;
     private readonly ILeaderHost _host;
@@ -107,16 +111,32 @@ internal sealed class LeaderFinder
     /// Which voters a range lacks for a majority; null if none is known to. It waits for no report, but asks for new
     /// ones, so a later call may know more.
     /// </summary>
-    public string? FindMissingVoters(RangeDescriptor range, bool isNew) => LostMajority.Explain(range, isNew, FactsOf);
+    public string? FindMissingVoters(RangeDescriptor range, bool isNew)
+    {
+        var since = Now - LifetimeOfFacts;
+        lock (_gate)
+        {
+            if (!_explained.TryGetValue(range.Id, out var first) || !first.Voters.SequenceEqual(range.Replicas))
+                first = _explained[range.Id] = (range.Replicas, Now);
+            if (first.Since > since)
+                since = first.Since;
+        }
+
+        return LostMajority.Explain(range, isNew, node => FactsOf(node, since));
+    }
 
     /// <inheritdoc cref="LeaderLocator.ForgetAll"/>
     public void ForgetAll(Func<RangeId, bool> isGone)
     {
         lock (_gate)
+        {
             _locator.ForgetAll(isGone);
+            foreach (var range in _explained.Keys.Where(isGone))
+                _explained.Remove(range);
+        }
     }
 
-    private NodeFacts FactsOf(string node)
+    private NodeFacts FactsOf(string node, TimeSpan since)
     {
         if (!_nodes.IsUp(node))
             return NodeFacts.Down;
@@ -126,7 +146,7 @@ internal sealed class LeaderFinder
         {
             if (_reports.TryRequest(node, _options.ActionPause, Now))
                 Start(() => RequestReportAsync(node));
-            return new(null, _reports.Find(node, Now - LifetimeOfFacts));
+            return new(null, _reports.Find(node, since));
         }
     }
 
