@@ -54,6 +54,39 @@ public sealed class RecoveryTests
         Assert.Empty(cluster.World.Failures);
     }
 
+    [Fact]
+    public void A_successor_is_not_called_lost_before_it_is_filled()
+    {
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(4));
+        cluster.Create(new() { Name = ControlKeys.Keyspace, ReplicationFactor = 2 });
+        var keys = new ControlKeys(cluster);
+        keys.Write(5);
+        var old = keys.Ranges[0];
+        var (kept, request) = (
+            cluster[old.Replicas[0].Node],
+            new RecoveryRequest([old.Replicas[1].Node], old.Keyspace)
+        );
+        cluster.Kill(old.Replicas[1].Node);
+        cluster.Wait(MemberTable.DeclaredDeadAfter * 3);
+        cluster.Begin(kept, async node =>
+        {
+            var preview = await node.Node.Repairs.Recovery.PreviewAsync(request, CancellationToken.None);
+            await node.Node.Repairs.Recovery.RecoverAsync(request, preview.Plan, CancellationToken.None);
+        });
+        Assert.True(cluster.Until(() => keys.Ranges[0].Id != old.Id, SimulatedCluster.EndsWithin));
+        var successor = keys.Ranges[0];
+
+        // Without an explanation, a deletion or a split would begin, and could not end.
+        var explanation = LostMajority.Explain(successor, LostMajority.FillingOf(cluster.Catalog, successor), _ =>
+            new(null, kept.Node.Replicas.All.Report().Replicas.ToDictionary(replica => replica.Range))
+        );
+
+        Assert.Contains($"until node {kept.Name} has filled it", explanation, StringComparison.Ordinal);
+        Assert.True(cluster.Until(IsOrdinary, SimulatedCluster.EndsWithin));
+
+        bool IsOrdinary() => LostMajority.FillingOf(cluster.Catalog, successor) == RangeFilling.None;
+    }
+
     /// <summary>The second case has no time, so each preview ends after its first hundred ranges.</summary>
     [Theory, OnlyInCi]
     [InlineData(12, 2, 15)]

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
@@ -27,16 +28,15 @@ public sealed class ReplicaReportTests
         {
             Replicas = [.. range.Nodes.Select(name => new ReplicaDescriptor(name, cluster.NewId()))],
         };
-        cluster.Wait(TimeSpan.FromSeconds(1));
-        Assert.Null(Explain(moved));
-        Assert.Contains("has 0 of its 3 voters", Explain(moved), StringComparison.Ordinal);
+        cluster.Wait(TimeSpan.FromSeconds(1)); // a node is asked at most once a second
+        Assert.Null(Explain(moved, RangeFilling.Split));
+        Assert.Contains("has 0 of its 3 voters", Explain(moved, RangeFilling.Split), StringComparison.Ordinal);
+        Assert.Null(Explain(moved)); // and a report from during a split says nothing of the time after it
 
-        string? Explain(RangeDescriptor row)
+        string? Explain(RangeDescriptor row, RangeFilling filling = RangeFilling.None)
         {
             string? loss = null;
-            cluster.Begin(node, _ =>
-                Task.FromResult(loss = node.Node.Control.Finder.FindMissingVoters(row, isNew: false))
-            );
+            cluster.Begin(node, _ => Task.FromResult(loss = node.Node.Control.Finder.FindMissingVoters(row, filling)));
             cluster.Wait(TimeSpan.FromMilliseconds(200));
             return loss;
         }

@@ -21,8 +21,9 @@ internal sealed class LeaderFinder
     private readonly RecentReports _reports = new();
     private readonly Dictionary<RangeId, Running> _searches = [];
 
-    // Since when failures have been explained by these voters. An earlier report may be older than their replicas.
-    private readonly Dictionary<RangeId, (ReplicaDescriptor[] Voters, TimeSpan Since)> _explained = [];
+    // When this node first asked about each range as it is now. An earlier report may be from before its replicas were
+    // created or filled.
+    private readonly Dictionary<RangeId, (ReplicaDescriptor[] Voters, RangeFilling Filling, TimeSpan At)> _asked = [];
     private readonly LeaderLocator _locator;
     private readonly INodes _nodes;
     private readonly ILeaderHost _host;
@@ -109,20 +110,21 @@ internal sealed class LeaderFinder
 
     /// <summary>
     /// Which voters a range lacks for a majority; null if none is known to. It waits for no report, but asks for new
-    /// ones, so a later call may know more.
+    /// ones. So the first call for a range can name only nodes that are down or silent, and a later one may know more.
     /// </summary>
-    public string? FindMissingVoters(RangeDescriptor range, bool isNew)
+    public string? FindMissingVoters(RangeDescriptor range, RangeFilling filling)
     {
         var since = Now - LifetimeOfFacts;
         lock (_gate)
         {
-            if (!_explained.TryGetValue(range.Id, out var first) || !first.Voters.SequenceEqual(range.Replicas))
-                first = _explained[range.Id] = (range.Replicas, Now);
-            if (first.Since > since)
-                since = first.Since;
+            var first = _asked.GetValueOrDefault(range.Id);
+            if (first.Voters?.SequenceEqual(range.Replicas) != true || first.Filling != filling)
+                first = _asked[range.Id] = (range.Replicas, filling, Now);
+            if (first.At > since)
+                since = first.At;
         }
 
-        return LostMajority.Explain(range, isNew, node => FactsOf(node, since));
+        return LostMajority.Explain(range, filling, node => FactsOf(node, since));
     }
 
     /// <inheritdoc cref="LeaderLocator.ForgetAll"/>
@@ -131,8 +133,8 @@ internal sealed class LeaderFinder
         lock (_gate)
         {
             _locator.ForgetAll(isGone);
-            foreach (var range in _explained.Keys.Where(isGone))
-                _explained.Remove(range);
+            foreach (var range in _asked.Keys.Where(isGone))
+                _asked.Remove(range);
         }
     }
 

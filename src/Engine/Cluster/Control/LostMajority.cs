@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -20,22 +21,45 @@ internal readonly record struct NodeFacts(string? Absence, IReadOnlyDictionary<R
     public static NodeFacts Silent => new("does not answer", null);
 }
 
+/// <summary>What may still be filling the replicas of a new range. Until then they have no vote.</summary>
+internal enum RangeFilling
+{
+    None,
+    Split,
+
+    /// <summary>A recovery or a forced failover, whose successor begins with one voter.</summary>
+    Succession,
+}
+
 /// <summary>
 /// Tells an operator which voters a strong range lacks for a majority, and what helps. Pure. The range's row and the
 /// reports may be outdated, so no safety rule may depend on it.
 /// </summary>
 internal static class LostMajority
 {
+    /// <remarks>The row of a succession stays for good, but only a filled successor can end its first move.</remarks>
+    public static RangeFilling FillingOf(CatalogSnapshot snapshot, RangeDescriptor range) =>
+        snapshot.FindSplitInto(range.Id) is not null ? RangeFilling.Split
+        : range.Replicas is [var only]
+        && snapshot.FindMove(range.Id) is { IsReached: false }
+        && snapshot.Successions.Any(row => row.First == only.Id)
+            ? RangeFilling.Succession
+        : RangeFilling.None;
+
     /// <summary>Null if a majority may be there.</summary>
     /// <param name="range">The range.</param>
-    /// <param name="isNew">Whether a split is still filling its replicas, which do not vote until then.</param>
+    /// <param name="filling">What may still be filling its replicas.</param>
     /// <param name="factsOf">What is known of each node.</param>
-    public static string? Explain(RangeDescriptor range, bool isNew, Func<string, NodeFacts> factsOf)
+    public static string? Explain(RangeDescriptor range, RangeFilling filling, Func<string, NodeFacts> factsOf)
     {
         var lost = range.Replicas.Select(Problem).OfType<string>().ToList();
         var left = range.Replicas.Length - lost.Count;
         if (lost.Count == 0 || left * 2 > range.Replicas.Length)
             return null;
+        if (filling == RangeFilling.Succession && LooksUnfilled(range.Replicas[0]))
+            return $"range {range.Id} of keyspace '{range.Keyspace}' comes from a recovery or a forced failover, "
+                + $"and has no voter until node {range.Replicas[0].Node} has filled it. "
+                + "If that does not end, see that node's log. If its files are lost, see `graindb recover`";
         var otherwise =
             range.Id == RangeId.Meta ? "stop the other nodes, and see `graindb recover --help`"
             : left > 0 ? "`graindb recover` goes on from what is left, which consistency=eventual reads"
@@ -47,6 +71,10 @@ internal static class LostMajority
             + $"and needs {(range.Replicas.Length / 2) + 1}: {string.Join(", ", lost)}. "
             + $"Start those nodes with the data directories that have these replicas. "
             + $"If that is impossible, {otherwise}";
+
+        bool LooksUnfilled(ReplicaDescriptor voter) =>
+            factsOf(voter.Node).Replicas is { } replicas
+            && replicas.GetValueOrDefault(range.Id) is null or { State: ReplicaState.Recovering };
 
         bool HasOlderRecords(ReplicaDescriptor voter) =>
             factsOf(voter.Node).Replicas?.GetValueOrDefault(range.Id) is { State: ReplicaState.Recovering } report
@@ -64,7 +92,8 @@ internal static class LostMajority
             return report.State switch
             {
                 ReplicaState.Broken => $"the replica on node {voter.Node} is broken",
-                ReplicaState.Recovering when !isNew => $"the replica on node {voter.Node} has lost records",
+                ReplicaState.Recovering when filling != RangeFilling.Split =>
+                    $"the replica on node {voter.Node} has lost records",
                 _ => null,
             };
         }

@@ -219,9 +219,7 @@ internal sealed partial class RangeRouter(
         && needs
             ?.Invoke(snapshot)
             .OfType<RangeDescriptor>()
-            .Select(range =>
-                routes.Finder.FindMissingVoters(range, isNew: snapshot.FindSplitInto(range.Id) is not null)
-            )
+            .Select(range => routes.Finder.FindMissingVoters(range, LostMajority.FillingOf(snapshot, range)))
             .FirstOrDefault(found => found is not null)
             is { } loss
             ? failure with
