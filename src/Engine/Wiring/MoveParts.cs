@@ -45,7 +45,16 @@ internal sealed class MoveParts
             Splits,
             host.Log<Supervision>()
         );
-        var filling = new SplitFilling(nodes, store, leaders, catalog, elections, time, host.Log<SplitFilling>());
+        var filling = new SplitFilling(
+            nodes,
+            store,
+            leaders,
+            catalog,
+            elections,
+            host.Replication,
+            time,
+            host.Log<SplitFilling>()
+        );
         var partitions = new PartitionMoves(catalog, nodes, Room, host.Control, time);
         var merges = new RangeMerges(
             nodes,

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
@@ -21,6 +22,7 @@ internal sealed class SplitFilling(
     ILeaderHost host,
     ICatalog catalog,
     Elections elections,
+    ReplicationOptions options,
     TimeProvider time,
     ILogger<SplitFilling> logger
 )
@@ -45,12 +47,14 @@ internal sealed class SplitFilling(
     /// <summary>Runs until the open replica has no unfinished split. One call at a time for a range.</summary>
     public async Task FinishSplitsAsync(RangeId range, Action countFailure, CancellationToken stopping)
     {
+        TimeBudget? patience = null;
         while (!stopping.IsCancellationRequested && host.FindOpen(range)?.Replica is { UnfinishedSplit: { } split } old)
         {
-            var pause = Round;
+            var (pause, isFilled) = (Round, false);
             try
             {
-                if (await TryFillAsync(old, split, stopping))
+                isFilled = await TryFillAsync(old, split, stopping);
+                if (isFilled)
                     pause = RoundWhenFilled;
             }
             catch (Exception exception)
@@ -61,14 +65,22 @@ internal sealed class SplitFilling(
                 pause = PauseAfterFailure;
             }
 
-            // Also where this node's replica could not be filled, for instance on a full disk: its leader can do that,
-            // and the old replica needs its checkpoints.
-            if (catalog.Current is { } snapshot && MayRemove(snapshot, range, old.Options.Incarnation, split.Head))
+            // An unfilled replica has no vote, and a leader that loses another voter cannot fill it. So the upper part
+            // stays for further attempts. But not for good: on a full disk the old replica needs its checkpoints.
+            patience = isFilled ? null : patience ?? new TimeBudget(time, options.FillTimeout);
+            if (
+                patience is null or { IsOver: true }
+                && catalog.Current is { } snapshot
+                && MayRemove(snapshot, range, old.Options.Incarnation, split.Head)
+            )
             {
                 try
                 {
                     if (await nodes.Scheduler.RunAsync(() => old.TryFinish(split)))
+                    {
+                        patience = null;
                         continue;
+                    }
                 }
                 catch (Exception exception)
                     when (exception
