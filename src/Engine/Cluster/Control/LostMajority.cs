@@ -37,7 +37,7 @@ internal enum RangeFilling
 /// </summary>
 internal static class LostMajority
 {
-    /// <remarks>The row of a succession stays for good, but only a filled successor can end its first move.</remarks>
+    /// <remarks>The row of a succession stays for good, but a successor that does not move has been filled.</remarks>
     public static RangeFilling FillingOf(CatalogSnapshot snapshot, RangeDescriptor range) =>
         snapshot.FindSplitInto(range.Id) is not null ? RangeFilling.Split
         : range.Replicas is [var only]
@@ -59,7 +59,8 @@ internal static class LostMajority
         if (filling == RangeFilling.Succession && LooksUnfilled(range.Replicas[0]))
             return $"range {range.Id} of keyspace '{range.Keyspace}' comes from a recovery or a forced failover, "
                 + $"and has no voter until node {range.Replicas[0].Node} has filled it. "
-                + "If that does not end, see that node's log. If its files are lost, see `graindb recover`";
+                + "If that does not end, see that node's log, and start it with the data directory that it had. "
+                + "If that is lost, see `graindb recover`";
         var otherwise =
             range.Id == RangeId.Meta ? "stop the other nodes, and see `graindb recover --help`"
             : left > 0 ? "`graindb recover` goes on from what is left, which consistency=eventual reads"

@@ -86,7 +86,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
         return (HasSplit || Replica.UnfinishedSplit is not null) && !SplittingFaults.ChangeVotersMeanwhile
             ? RangeFailures.TryAgain(
                 ErrorCode.Unavailable,
-                $"range {Range} was split, and the new range has no leader yet"
+                $"range {Range} was split, and the new range is not led or not filled yet"
             )
             : null;
     }

@@ -48,7 +48,7 @@ public sealed record ReplicationOptions
 
     /// <summary>
     /// How long a replica of a range that was split off waits for the replica of the old range on its node before it
-    /// takes a snapshot from its leader. The old replica repeats a filling that fails for just as long.
+    /// takes a snapshot from its leader. Once the new range is led, a failed filling is repeated for as long.
     /// </summary>
     public TimeSpan FillTimeout { get; init; } = TimeSpan.FromSeconds(10);
 

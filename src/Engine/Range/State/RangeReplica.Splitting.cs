@@ -8,8 +8,8 @@ namespace GrainDb.Engine.State;
 
 /// <summary>
 /// What a replica does after its range was split. It keeps the versions that belong to the new range, and writes no
-/// checkpoint, until the new range is led. So until then, every replica that has the record can fill its neighbour of
-/// the new range, also after a crash, because it applies the record again.
+/// checkpoint, at least until the new range is led. So until then, every replica that has the record can fill its
+/// neighbour of the new range, also after a crash, because it applies the record again.
 /// </summary>
 public sealed partial class RangeReplica
 {

@@ -12,9 +12,9 @@ namespace GrainDb.Engine.Jobs.Splits;
 
 /// <summary>
 /// Gives this node's replicas of new ranges their data: as soon as the replica of the old range has applied a split,
-/// the one of the new range is filled from it. When the new range is led, the old replica removes what left; a
-/// reader only when no range names it as an earlier copy. After a crash the record is applied again, and with it this
-/// begins again.
+/// the one of the new range is filled from it. When that is done or given up, and the new range is led, the old replica
+/// removes what left; a reader only when no range names it as an earlier copy. After a crash the record is applied
+/// again, and with it this begins again.
 /// </summary>
 internal sealed class SplitFilling(
     INodes nodes,
@@ -67,11 +67,10 @@ internal sealed class SplitFilling(
 
             // An unfilled replica has no vote, and a leader that loses another voter cannot fill it. So the upper part
             // stays for further attempts. But not for good: on a full disk the old replica needs its checkpoints.
-            patience = isFilled ? null : patience ?? new TimeBudget(time, options.FillTimeout);
             if (
-                patience is null or { IsOver: true }
-                && catalog.Current is { } snapshot
+                catalog.Current is { } snapshot
                 && MayRemove(snapshot, range, old.Options.Incarnation, split.Head)
+                && (isFilled || (patience ??= new TimeBudget(time, options.FillTimeout)).IsOver)
             )
             {
                 try
