@@ -164,6 +164,8 @@ internal sealed class MergeScenarios(SimulatedCluster cluster)
         cluster.Insist("a get", node => GetAsync(node, "b"));
         cluster.Insist("a get", node => GetAsync(node, "d"));
 
+        // The restarted nodes apply the split again. While they try to fill the broken range, nothing is sealed anyway.
+        cluster.Wait(cluster.Profile.Replication.FillTimeout);
         PassRetention();
         cluster.Expect(Succeeds(node => GetAsync(node, "b")), "a sound range is merged into a broken one");
         cluster.Expect(Bounds == "bcd", $"a range that must stay holds others up: the bounds are {Bounds}");
