@@ -31,6 +31,10 @@ public sealed class AllDisksFullTests
             Assert.True(await TryPutAsync(cluster, first[0], bytes: 200_000, timeout: "30s"));
         var before = await SettledLeadersAsync(cluster);
 
+        // The disks must fill at the same moment, or a leader rightly goes to a node that still has room. So the slow
+        // part comes first.
+        foreach (var node in cluster.Nodes)
+            node.Disk!.FillUpTo(freeMegabytes: 24);
         foreach (var node in cluster.Nodes)
         {
             if (freeMegabytes == 0)

@@ -11,12 +11,11 @@ public sealed class SmallDisk : IDisposable
     private const int Megabyte = 1024 * 1024;
 
     private readonly string _directory;
+    private int _ballasts;
 
     private SmallDisk(string directory) => _directory = directory;
 
     public string Directory => _directory;
-
-    private string Ballast => Path.Combine(_directory, "ballast");
 
     /// <returns>Null, or why this machine cannot do it.</returns>
     public static string? WhyNot()
@@ -57,7 +56,7 @@ public sealed class SmallDisk : IDisposable
     /// <summary>Takes all the space that is left.</summary>
     public void Fill()
     {
-        using var ballast = File.Create(Ballast, bufferSize: 1);
+        using var ballast = File.Create(NewBallast(), bufferSize: 1);
         var block = new byte[Megabyte];
         for (var size = block.Length; size > 0; )
         {
@@ -76,11 +75,13 @@ public sealed class SmallDisk : IDisposable
     public void FillUpTo(int freeMegabytes)
     {
         var bytes = new DriveInfo(_directory).AvailableFreeSpace - ((long)freeMegabytes * Megabyte);
-        File.OpenHandle(Ballast, FileMode.CreateNew, FileAccess.Write, preallocationSize: bytes).Dispose();
+        File.OpenHandle(NewBallast(), FileMode.CreateNew, FileAccess.Write, preallocationSize: bytes).Dispose();
     }
 
     /// <summary>Gives it back.</summary>
-    public void Free() => File.Delete(Ballast);
+    public void Free() => Array.ForEach(System.IO.Directory.GetFiles(_directory, "ballast-*"), File.Delete);
 
     public void Dispose() => Command.Try("umount", "--lazy", _directory);
+
+    private string NewBallast() => Path.Combine(_directory, $"ballast-{++_ballasts}");
 }
