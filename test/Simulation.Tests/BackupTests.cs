@@ -1,8 +1,10 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Backups;
 using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Tests;
@@ -31,6 +33,52 @@ public sealed class BackupTests
         Progress.Exceeds(Some, results.Sum(each => each.Run.Compared), "compared restores");
         Progress.Exceeds(Some / 10, results.Sum(each => each.Run.Seals), "merged ranges");
         Progress.Exceeds(Some / 10, results.Sum(each => each.Run.Moves), "moves");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_request_waits_for_a_scheduled_backup_that_begins_while_it_is_checked(bool isRestore)
+    {
+        var world = new World(1, Trace.None);
+        var server = new FileServer(world.NewRandom("file server"));
+        NodeBackupSettings[] settings = [.. Enumerable.Repeat(new NodeBackupSettings(BackupSetup.Shared, null), 3)];
+        var profile = Profile.WithUsualTimes(3) with { Backups = new(server, settings, BytesPerSecond: 256) };
+        using var cluster = new SimulatedCluster(world, profile);
+        server.Cluster = cluster;
+        BackupSetup.CreateDefaults(cluster);
+        cluster.Create(new() { Name = ControlKeys.Keyspace });
+        new ControlKeys(cluster).Write(10); // so that a backup takes some time
+        var (none, hour) = (CancellationToken.None, TimeSpan.FromHours(1));
+        cluster.Insist("a backup", node => node.Node.Backups.Requests.BeginBackupAsync(new(To: "first"), null, none));
+        Assert.True(cluster.Until(() => cluster.Catalog.RunningJob is null, SimulatedCluster.EndsWithin));
+        var leader = cluster[cluster.Leading(RangeId.Meta)!];
+        var asked = cluster.Running.First(node => node != leader);
+        Task? scheduled = null;
+        Task? request = null;
+
+        // The schedule overtakes the write of the request's job.
+        cluster.Network.HoldsUp = message =>
+        {
+            if (message.From != asked.Name || !$"{message.Content}".Contains("RangeWrite", StringComparison.Ordinal))
+                return TimeSpan.Zero;
+            cluster.Network.HoldsUp = null;
+            cluster.Begin(leader, node =>
+                scheduled = node.Node.Backups.Requests.BeginScheduledAsync(new(hour, hour, hour), none)
+            );
+            return TimeSpan.FromMilliseconds(100);
+        };
+        var backups = asked.Node.Backups.Requests;
+        cluster.Begin(asked, _ =>
+            request = isRestore
+                ? backups.BeginRestoreAsync(new("first", Keyspace: "default", As: "copy"), idempotency: null, none)
+                : backups.BeginBackupAsync(new(To: "second"), idempotency: null, none)
+        );
+
+        Assert.True(cluster.Until(() => request is { IsCompleted: true }, SimulatedCluster.EndsWithin));
+        Assert.Null(request!.Exception);
+        Assert.True(scheduled is { IsCompletedSuccessfully: true });
+        Assert.Equal(3, cluster.Catalog.BackupJobs.Count());
     }
 
     [Theory, OnlyInCi]

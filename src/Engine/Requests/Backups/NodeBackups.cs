@@ -71,9 +71,13 @@ internal sealed class NodeBackups(
         var steps = new BackupSteps(transfer, context.Clock, snapshot, at, request, previous);
         steps.CheckLeaveOut();
         var job = NewJob(BackupJobKind.Backup, request.To ?? BackupSchedule.TimeName(at), at, steps.Keyspaces);
-        return await runner
-            .BeginAsync(job, nextRangeId: 0, idempotency, progress => steps.RunAsync(progress, store, logger))
-            .WaitAsync(cancellationToken);
+        return await BeginCheckedAsync(
+            () =>
+                runner.BeginAsync(job, nextRangeId: 0, idempotency, progress =>
+                    steps.RunAsync(progress, store, logger)
+                ),
+            cancellationToken
+        );
     }
 
     /// <summary>
@@ -159,9 +163,11 @@ internal sealed class NodeBackups(
         var job = NewJob(BackupJobKind.Restore, name, plan.At, plan.Keyspaces.Select(pair => pair.Target.Name));
         if (plan.Warnings().Concat(ofChoice).OfType<string>().ToList() is [_, ..] warnings)
             job = job with { Warnings = warnings };
-        return await runner
-            .BeginAsync(job, manifest.NextRangeId, idempotency, progress => restore.RunAsync(progress, plan))
-            .WaitAsync(cancellationToken);
+        return await BeginCheckedAsync(
+            () =>
+                runner.BeginAsync(job, manifest.NextRangeId, idempotency, progress => restore.RunAsync(progress, plan)),
+            cancellationToken
+        );
     }
 
     public async Task<BackupList> ListAsync(CancellationToken cancellationToken)
@@ -199,6 +205,20 @@ internal sealed class NodeBackups(
     {
         await jobs.FailAsync(id, BackupFailureCause.Cancelled, "the job was cancelled", cancellationToken);
         return await GetJobAsync(id, cancellationToken);
+    }
+
+    /// <summary>A scheduled backup may have begun while the request was checked, and is awaited too.</summary>
+    private async Task<BegunJob> BeginCheckedAsync(Func<Task<BegunJob>> begin, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await begin().WaitAsync(cancellationToken);
+        }
+        catch (GrainDbException conflict) when (conflict.Failure.Code == ErrorCode.BackupConflict)
+        {
+            await jobs.WaitForRoomAsync(cancellationToken);
+            return await begin().WaitAsync(cancellationToken);
+        }
     }
 
     private BackupJob NewJob(BackupJobKind kind, string backup, Timestamp at, IEnumerable<string> keyspaces) =>
