@@ -78,7 +78,11 @@ public sealed class BackupTests
         Assert.True(cluster.Until(() => request is { IsCompleted: true }, SimulatedCluster.EndsWithin));
         Assert.Null(request!.Exception);
         Assert.True(scheduled is { IsCompletedSuccessfully: true });
-        Assert.Equal(3, cluster.Catalog.BackupJobs.Count());
+        Assert.True(cluster.Until(() => Jobs() is [_, _, { State: BackupJobState.Done }], SimulatedCluster.EndsWithin));
+        Assert.Equal([false, true, false], Jobs().Select(BackupSchedule.IsScheduled));
+        Assert.Equal(!isRestore, BackupSchedule.MomentOf(Jobs()[2]) > BackupSchedule.MomentOf(Jobs()[1]));
+
+        BackupJob[] Jobs() => [.. cluster.Catalog.BackupJobs.Select(row => row.Job).OrderBy(job => job.StartedAt)];
     }
 
     [Theory, OnlyInCi]

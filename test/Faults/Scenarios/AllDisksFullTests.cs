@@ -32,7 +32,7 @@ public sealed class AllDisksFullTests
         var before = await SettledLeadersAsync(cluster);
 
         // The disks must fill at the same moment, or a leader rightly goes to a node that still has room. So the slow
-        // part comes first.
+        // part comes first, and leaves more than a node needs to call its disk free.
         foreach (var node in cluster.Nodes)
             node.Disk!.FillUpTo(freeMegabytes: 24);
         foreach (var node in cluster.Nodes)

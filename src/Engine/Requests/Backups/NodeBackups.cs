@@ -36,14 +36,14 @@ internal sealed class NodeBackups(
         && !BackupCleanUp.MissingDefaults(snapshot).Any()
         && sagaKeyspaces.All(keyspace => snapshot.FindActive(keyspace.Name) is not null);
 
-    public async Task<BegunJob> BeginBackupAsync(
+    public Task<BegunJob> BeginBackupAsync(
         BackupRequest request,
         IdempotencyStamp? idempotency,
         CancellationToken cancellationToken
-    )
+    ) => BeginAsync(() => PrepareBackupAsync(request, cancellationToken), idempotency, cancellationToken);
+
+    private async Task<PreparedJob> PrepareBackupAsync(BackupRequest request, CancellationToken cancellationToken)
     {
-        if (await jobs.FindRepeatedAsync(idempotency, cancellationToken) is { } repeated)
-            return repeated;
         if (request is { Since: not null, History: false })
             throw BackupFailures.Invalid(
                 "an incremental backup is the history since the previous one, so it cannot be taken without history"
@@ -71,13 +71,7 @@ internal sealed class NodeBackups(
         var steps = new BackupSteps(transfer, context.Clock, snapshot, at, request, previous);
         steps.CheckLeaveOut();
         var job = NewJob(BackupJobKind.Backup, request.To ?? BackupSchedule.TimeName(at), at, steps.Keyspaces);
-        return await BeginCheckedAsync(
-            () =>
-                runner.BeginAsync(job, nextRangeId: 0, idempotency, progress =>
-                    steps.RunAsync(progress, store, logger)
-                ),
-            cancellationToken
-        );
+        return new(job, NextRangeId: 0, progress => steps.RunAsync(progress, store, logger));
     }
 
     /// <summary>
@@ -139,14 +133,14 @@ internal sealed class NodeBackups(
         }
     }
 
-    public async Task<BegunJob> BeginRestoreAsync(
+    public Task<BegunJob> BeginRestoreAsync(
         RestoreRequest request,
         IdempotencyStamp? idempotency,
         CancellationToken cancellationToken
-    )
+    ) => BeginAsync(() => PrepareRestoreAsync(request, cancellationToken), idempotency, cancellationToken);
+
+    private async Task<PreparedJob> PrepareRestoreAsync(RestoreRequest request, CancellationToken cancellationToken)
     {
-        if (await jobs.FindRepeatedAsync(idempotency, cancellationToken) is { } repeated)
-            return repeated;
         var (name, ofChoice) = await ResolveAsync(request, cancellationToken);
         var chain = await OpenChainAsync("from", name, cancellationToken);
         var snapshot = await jobs.WaitForRoomAsync(cancellationToken);
@@ -163,11 +157,7 @@ internal sealed class NodeBackups(
         var job = NewJob(BackupJobKind.Restore, name, plan.At, plan.Keyspaces.Select(pair => pair.Target.Name));
         if (plan.Warnings().Concat(ofChoice).OfType<string>().ToList() is [_, ..] warnings)
             job = job with { Warnings = warnings };
-        return await BeginCheckedAsync(
-            () =>
-                runner.BeginAsync(job, manifest.NextRangeId, idempotency, progress => restore.RunAsync(progress, plan)),
-            cancellationToken
-        );
+        return new(job, manifest.NextRangeId, progress => restore.RunAsync(progress, plan));
     }
 
     public async Task<BackupList> ListAsync(CancellationToken cancellationToken)
@@ -207,17 +197,27 @@ internal sealed class NodeBackups(
         return await GetJobAsync(id, cancellationToken);
     }
 
-    /// <summary>A scheduled backup may have begun while the request was checked, and is awaited too.</summary>
-    private async Task<BegunJob> BeginCheckedAsync(Func<Task<BegunJob>> begin, CancellationToken cancellationToken)
+    /// <summary>Begins the job of an operator's request.</summary>
+    private async Task<BegunJob> BeginAsync(
+        Func<Task<PreparedJob>> prepare,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
-        try
+        if (await jobs.FindRepeatedAsync(idempotency, cancellationToken) is { } repeated)
+            return repeated;
+        for (var isFirst = true; ; isFirst = false)
         {
-            return await begin().WaitAsync(cancellationToken);
-        }
-        catch (GrainDbException conflict) when (conflict.Failure.Code == ErrorCode.BackupConflict)
-        {
-            await jobs.WaitForRoomAsync(cancellationToken);
-            return await begin().WaitAsync(cancellationToken);
+            var (job, nextRangeId, steps) = await prepare();
+            try
+            {
+                return await runner.BeginAsync(job, nextRangeId, idempotency, steps).WaitAsync(cancellationToken);
+            }
+            catch (GrainDbException conflict) when (isFirst && conflict.Failure.Code == ErrorCode.BackupConflict)
+            {
+                // Another job has begun meanwhile, and the next preparation waits for it if it is a scheduled backup.
+                // The times must be new too, because the schedule and the status order the jobs by them.
+            }
         }
     }
 
@@ -338,4 +338,6 @@ internal sealed class NodeBackups(
             throw BackupFailures.Of(ErrorCode.Unavailable, CannotRead(exception.Message));
         }
     }
+
+    private sealed record PreparedJob(BackupJob Job, long NextRangeId, Func<BackupProgress, Task> Steps);
 }
