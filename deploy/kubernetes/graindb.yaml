@@ -90,7 +90,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: graindb, app.kubernetes.io/component: node }
       containers:
         - name: graindb
-          image: registry.example/graindb:0.7.0
+          image: registry.example/graindb:0.8.0
           args:
             - --node=$(POD)
             - --advertise=$(POD).graindb-nodes.$(NAMESPACE).svc.$(DOMAIN)

@@ -32,7 +32,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: init
-          image: registry.example/graindb:0.7.0
+          image: registry.example/graindb:0.8.0
           command: [sh, -ec]
           args:
             # An empty disk does not show that the database is new: the first pod may have lost its own.

@@ -18,7 +18,7 @@ spec:
     seccompProfile: { type: RuntimeDefault }
   containers:
     - name: recover
-      image: registry.example/graindb:0.7.0
+      image: registry.example/graindb:0.8.0
       command: [sleep]
       args: [infinity]
       resources:
