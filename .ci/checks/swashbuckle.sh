@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A silo and a test cluster run beside each Swashbuckle, and a host of the API keeps its generated OpenAPI document.
+# A silo, a test cluster and a host of the API run beside each Swashbuckle, whatever its version of Microsoft.OpenApi.
 # installed.sh runs this with the packages in $ARTIFACTS, and with a NuGet cache of its own.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -13,14 +13,11 @@ cp "$root/.ci/checks/swashbuckle-program.cs.txt" Program.cs
 reference() { echo "<PackageReference Include=\"$1\" Version=\"$2\" />"; }
 
 build() { # references...
-    local constants=
-    [[ $* != *Swashbuckle* ]] || constants=SWASHBUCKLE
     cat >shop.csproj <<END
 <Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
     <TargetFramework>net10.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
-    <DefineConstants>$constants</DefineConstants>
   </PropertyGroup>
   <ItemGroup>$(reference GrainDb.Server "$version") $(reference GrainDb.Testing "$version") $*</ItemGroup>
 </Project>
@@ -32,18 +29,14 @@ END
 works_with() { # references...
     echo "with $*, after $SECONDS s"
     build "$@" || fail "the application does not build"
-    take_ports 3
-    timeout "$hanging_seconds" bin/Debug/net10.0/shop "$port" "$(mktemp -d -p "$scratch")" >"$scratch/shop.log" 2>&1 ||
-        fail "the application failed"
-    grep -x 'all as expected' "$scratch/shop.log" || fail "the application did not reach its end"
+    for host in silo api; do
+        take_ports 3
+        timeout "$hanging_seconds" bin/Debug/net10.0/shop "$port" "$(mktemp -d -p "$scratch")" $host \
+            >"$scratch/shop.log" 2>&1 || fail "the application failed as $host"
+        grep -x 'all as expected' "$scratch/shop.log" || fail "the application did not reach its end as $host"
+    done
 }
 
-nine=$(reference Swashbuckle.AspNetCore 9.0.6)
-line=$(grep -o '<PackageReference Include="Microsoft.OpenApi"[^>]*>' "$root/src/Server/README.md")
-if build "$nine" || ! grep -F GRAINDB001 "$scratch/build.log" | grep -F "$line" >/dev/null; then
-    fail "the build with Swashbuckle 9 does not name the line of the README"
-fi
-works_with "$nine" "$line"
+works_with "$(reference Swashbuckle.AspNetCore 6.9.0)"
 works_with "$(reference Swashbuckle.AspNetCore 10.3.1)" "$(reference Microsoft.AspNetCore.OpenApi 10.0.12)"
 works_with "$(reference Swashbuckle.AspNetCore 11.0.1)"
-works_with '<!-- AddGrainDbApi -->'

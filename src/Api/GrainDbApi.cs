@@ -56,9 +56,6 @@ namespace GrainDb.Api;
 /// </summary>
 public static class GrainDbApi
 {
-    /// <summary>Name of the OpenAPI document, served at <c>/openapi/v1.json</c>.</summary>
-    public const string DocumentName = GeneratedDocument.Name;
-
     /// <summary>
     /// Registers the API and its limits on Kestrel. The host registers <see cref="IKeyValueStore"/>,
     /// <see cref="IEventualStore"/>, <see cref="IEventualStates"/>, <see cref="ITransactionStore"/>,
@@ -66,24 +63,6 @@ public static class GrainDbApi
     /// <see cref="IKeyspaceDirectory"/> and <see cref="IClusterView"/> as singletons in the same container.
     /// </summary>
     public static IServiceCollection AddGrainDbApi(this IServiceCollection services, ApiOptions options)
-    {
-        AddRoutes(services, options);
-        GeneratedDocument.Add(services, LeaseJson.Default);
-        return services;
-    }
-
-    /// <summary>
-    /// Maps all routes, and adds the API's middleware before routing. It writes errors of all later middleware as
-    /// problem documents, and reads keys from the raw request target. Call this before you add other middleware.
-    /// </summary>
-    public static WebApplication MapGrainDbApi(this WebApplication app)
-    {
-        MapRoutes(app, () => GeneratedDocument.Map(app));
-        return app;
-    }
-
-    /// <summary>Registers all but the generator of the OpenAPI document.</summary>
-    internal static void AddRoutes(IServiceCollection services, ApiOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
@@ -144,11 +123,14 @@ public static class GrainDbApi
                 new JsonStringEnumConverter<ReplicaState>(JsonNamingPolicy.CamelCase)
             );
         });
+        return services;
     }
 
-    /// <param name="app">The host.</param>
-    /// <param name="mapDocument">Maps the route of the OpenAPI document.</param>
-    internal static void MapRoutes(WebApplication app, Func<IEndpointConventionBuilder> mapDocument)
+    /// <summary>
+    /// Maps all routes, and adds the API's middleware before routing. It writes errors of all later middleware as
+    /// problem documents, and reads keys from the raw request target. Call this before you add other middleware.
+    /// </summary>
+    public static WebApplication MapGrainDbApi(this WebApplication app)
     {
         ExplainRejections(app.Services);
         app.UseMiddleware<SocketThreadMiddleware>();
@@ -268,7 +250,8 @@ public static class GrainDbApi
         if (services.GetService<IRangeDamage>() is { } damage)
             routes.MapGiveUp(new GiveUpApi(damage, services.GetRequiredService<ApiOptions>()));
         app.MapProblems();
-        mapDocument().Needs(Permission.Manual).WithCacheControl(Caching.Revalidated);
+        app.MapDocument();
+        return app;
     }
 
     /// <summary>

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Builder;
 
 namespace GrainDb.Api.OpenApi;
 
-// Routes do not use the enums of Microsoft.OpenApi, because they must run without it (see GeneratedDocument).
+// Routes do not use the enums of Microsoft.OpenApi, because they must run without it (see StoredDocument).
 internal enum ParameterPlace
 {
     Path,
@@ -38,7 +38,7 @@ internal sealed record ContentDoc(string MediaType, params Type[] Shapes)
 /// <summary>An answer other than an error.</summary>
 internal sealed record ResponseDoc(int Status, string Description, ContentDoc[] Content);
 
-/// <summary>One of the <see cref="AnswerVariants"/>.</summary>
+/// <summary>A body that replaces the usual one if the request asks for it.</summary>
 internal sealed record VariantDoc(string Condition, string Description, ContentDoc[] Content);
 
 internal sealed record BodyDoc(string? Description, bool Required, ContentDoc[] Content);
@@ -48,7 +48,7 @@ internal sealed record ErrorsDoc(ErrorCode[] Codes);
 
 /// <summary>
 /// Documents a route for the OpenAPI document. The routes parse their requests themselves, so the framework cannot
-/// derive this from signatures. <see cref="RouteDocsTransformer"/> writes it into the document.
+/// derive this from signatures. <c>RouteDocsTransformer</c> in <c>test/Api.Tests</c> writes it into the document.
 /// </summary>
 internal static class RouteDocs
 {

@@ -36,8 +36,7 @@ internal static class ConsoleFiles
             var path = resource == Index ? Root : resource.Replace('\\', '/'); // a build on Windows has backslashes
             routes
                 .MapGet(path, context => WriteAsync(context, file.Value))
-                .Needs(Permission.Open)
-                .ExcludeFromDescription();
+                .Needs(Permission.Open);
         }
     }
 

@@ -20,8 +20,7 @@ internal static class DashboardRoutes
             {
                 context.SetEndpoint(null); // routing skips a request that already has an endpoint
                 return Routes()(context);
-            })
-            .ExcludeFromDescription();
+            });
 
         // Unlike Lazy, this tries again after a failure, such as a lack of memory.
         RequestDelegate Routes()
@@ -30,7 +29,7 @@ internal static class DashboardRoutes
                 return routes ??= ((IApplicationBuilder)application)
                     .New()
                     .UseRouting()
-                    .UseEndpoints(all => all.MapOrleansDashboard(Prefix).ExcludeFromDescription())
+                    .UseEndpoints(all => all.MapOrleansDashboard(Prefix))
                     .Build();
         }
     }

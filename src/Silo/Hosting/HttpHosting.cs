@@ -117,7 +117,7 @@ public static class HttpHosting
                     .HideClientButton(); // load and call nothing outside this server
                 scalar.ShowDeveloperTools = DeveloperToolsVisibility.Never; // they upload the document
                 if (options.RequiresKeys)
-                    scalar.AddPreferredSecuritySchemes(DocumentTransformer.SecurityScheme);
+                    scalar.AddPreferredSecuritySchemes(StoredDocument.SecurityScheme);
             })
             .Needs(Permission.Manual);
         application.MapDashboard().Needs(Permission.Operator with { IsPage = true });

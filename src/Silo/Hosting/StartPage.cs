@@ -12,8 +12,7 @@ internal static class StartPage
     public static void MapStartPage(this IEndpointRouteBuilder routes, ServerOptions options) =>
         routes
             .MapGet("/", context => WriteAsync(context, AddressOf(context.Request, options)))
-            .Needs(Permission.Manual)
-            .ExcludeFromDescription();
+            .Needs(Permission.Manual);
 
     /// <summary>
     /// Returns the address in the request, because that works for this client. People copy it in commands, so it must

@@ -1,7 +1,7 @@
-using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using GrainDb.Api.Errors;
+using GrainDb.Api.Tests.OpenApi.Generator;
 using GrainDb.Api.Tests.Serving;
 using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Routing;
@@ -22,8 +22,12 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync() =>
         _server = await ApiServer.StartAsync(
-            // The routes of the host that belong to the contract; they are described here and not called.
-            add: builder => builder.Services.AddSingleton<NodeReadiness>(_ => throw new NotSupportedException()),
+            add: builder =>
+            {
+                GeneratedDocument.Add(builder.Services);
+                // The routes of the host that belong to the contract; they are described here and not called.
+                builder.Services.AddSingleton<NodeReadiness>(_ => throw new NotSupportedException());
+            },
             map: app => app.MapHealth()
         );
 
@@ -35,6 +39,14 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
         var generated = JsonNode.Parse(await GenerateAsync())!.ToJsonString(Indented);
 
         GeneratedFile.Check("docs/openapi.json", generated + "\n");
+    }
+
+    [Fact]
+    public async Task A_host_with_all_routes_serves_the_generated_document()
+    {
+        var served = await _server.GetJsonAsync("/openapi/v1.json");
+
+        Assert.True(JsonElement.DeepEquals(JsonElement.Parse(await GenerateAsync()), served));
     }
 
     [Fact]
@@ -158,11 +170,6 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
             _ => [],
         };
 
-    private async Task<string> GenerateAsync()
-    {
-        var response = await _server.SendAsync(HttpMethod.Get, "/openapi/v1.json");
-        var text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
-        Assert.True(response.StatusCode == HttpStatusCode.OK, text);
-        return text;
-    }
+    private Task<string> GenerateAsync() =>
+        GeneratedDocument.WriteAsync(_server.Services, TestContext.Current.CancellationToken);
 }

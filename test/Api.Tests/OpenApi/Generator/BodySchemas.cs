@@ -12,7 +12,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Microsoft.OpenApi;
 
-namespace GrainDb.Api.OpenApi;
+namespace GrainDb.Api.Tests.OpenApi.Generator;
 
 /// <summary>
 /// Describes JSON bodies as they are on the wire. The framework describes what a deserializer needs, so it requires
@@ -39,7 +39,7 @@ internal sealed class BodySchemas(
 
         // The health routes leave their description to the framework.
         var isOurs =
-            (type.Assembly == typeof(BodySchemas).Assembly && type.Namespace is not "GrainDb.Silo.Health")
+            (type.Assembly == typeof(GrainDbApi).Assembly && type.Namespace is not "GrainDb.Silo.Health")
             || type.Assembly == typeof(ErrorCode).Assembly;
         return isOurs || type == typeof(JsonElement) ? null : OpenApiOptions.CreateDefaultSchemaReferenceId(info);
     }

@@ -1,13 +1,12 @@
+using GrainDb.Api.OpenApi;
 using Microsoft.AspNetCore.OpenApi;
 using Microsoft.OpenApi;
 
-namespace GrainDb.Api.OpenApi;
+namespace GrainDb.Api.Tests.OpenApi.Generator;
 
 /// <summary>Writes the head of the document, without servers, so that all nodes return the same document.</summary>
 internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
 {
-    public const string SecurityScheme = "apiKey";
-
     public Task TransformAsync(
         OpenApiDocument document,
         OpenApiDocumentTransformerContext context,
@@ -17,7 +16,7 @@ internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
         document.Info = new OpenApiInfo
         {
             Title = "GrainDb",
-            Version = GeneratedDocument.Name,
+            Version = StoredDocument.Name,
             Description =
                 "A distributed, multi-version key-value database. Values are raw bytes with a Content-Type; everything "
                 + "else is JSON. Versions are commit timestamps of 16 hex digits. Every GET route also supports HEAD. "
@@ -27,7 +26,7 @@ internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
         };
         document.Servers = [];
         document.AddComponent<IOpenApiSecurityScheme>(
-            SecurityScheme,
+            StoredDocument.SecurityScheme,
             new OpenApiSecurityScheme
             {
                 Type = SecuritySchemeType.Http,
@@ -38,7 +37,7 @@ internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
             }
         );
         // The empty one: a node on loopback needs no key.
-        document.Security = [new() { [new OpenApiSecuritySchemeReference(SecurityScheme, document)] = [] }, []];
+        document.Security = [new() { [new OpenApiSecuritySchemeReference(StoredDocument.SecurityScheme, document)] = [] }, []];
         return Task.CompletedTask;
     }
 }

@@ -1,6 +1,6 @@
 using Microsoft.OpenApi;
 
-namespace GrainDb.Api.OpenApi;
+namespace GrainDb.Api.Tests.OpenApi.Generator;
 
 /// <summary>
 /// The extension <c>x-variants</c> of an operation: bodies that replace the usual one if the request asks for them.

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
 using GrainDb.Api.Errors;
-using GrainDb.Interfaces.Errors;
+using GrainDb.Api.OpenApi;
 using Microsoft.AspNetCore.OpenApi;
 using Microsoft.OpenApi;
 
-namespace GrainDb.Api.OpenApi;
+namespace GrainDb.Api.Tests.OpenApi.Generator;
 
 /// <summary>Writes the metadata of <see cref="RouteDocs"/> into the OpenAPI document.</summary>
 /// <param name="writers">The serializer contexts that write answers with options of their own.</param>

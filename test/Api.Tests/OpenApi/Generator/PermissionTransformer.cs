@@ -3,7 +3,7 @@ using GrainDb.Api.Access;
 using Microsoft.AspNetCore.OpenApi;
 using Microsoft.OpenApi;
 
-namespace GrainDb.Api.OpenApi;
+namespace GrainDb.Api.Tests.OpenApi.Generator;
 
 /// <summary>
 /// Writes the <see cref="Permission"/> of a route into the OpenAPI document, for people and for programs.
