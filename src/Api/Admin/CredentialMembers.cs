@@ -1,5 +1,6 @@
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Api.Admin;
 
@@ -19,14 +20,14 @@ internal static class CredentialMembers
     public static TimeSpan ReadLifetime(string text, DateTimeOffset now, TimeSpan most)
     {
         var life =
-            Duration.TryParse(text, out var duration) ? (long)duration.TotalMilliseconds
+            DurationText.TryParse(text, out var duration) ? (long)duration.TotalMilliseconds
             : AsOf.TryParse(text, out var end) ? end.Milliseconds - now.ToUnixTimeMilliseconds()
             : 0;
         return life > 0 && life <= most.TotalMilliseconds
             ? TimeSpan.FromMilliseconds(life)
             : throw BadInput.Request(
                 $"expires is '{QueryParameters.Shorten(text)}'; it must be a duration like 90d or an RFC 3339 time, "
-                    + $"within the next {Duration.Format(most)}."
+                    + $"within the next {DurationText.Format(most)}."
             );
     }
 }

@@ -3,6 +3,7 @@ using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -76,5 +77,5 @@ internal sealed record WatchRequest(
     }
 
     private static TimeSpan? ReadWait(QueryParameters query) =>
-        query.Text(WaitParameter) is { } text ? Duration.Read(WaitParameter, text, TimeSpan.Zero, MaxWait) : null;
+        query.Text(WaitParameter) is { } text ? DurationText.Read(WaitParameter, text, TimeSpan.Zero, MaxWait) : null;
 }

@@ -6,6 +6,7 @@ using GrainDb.Api.Access;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Idempotency;
@@ -48,7 +49,7 @@ internal static class IdempotencyKey
     {
         notAfter = NotAfterHeader.Read(context.Request.Headers);
         var lifetime = Headers.Single(context.Request.Headers, LifetimeHeader) is { } text
-            ? Duration.Read(LifetimeHeader, text, TimeSpan.FromSeconds(1), TransactionLimits.MaxIdempotencyLifetime)
+            ? DurationText.Read(LifetimeHeader, text, TimeSpan.FromSeconds(1), TransactionLimits.MaxIdempotencyLifetime)
             : TimeSpan.Zero;
         var followsUnanswered = Headers.Single(context.Request.Headers, UnansweredHeader) switch
         {

@@ -5,6 +5,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Api.Keyspaces;
 
@@ -53,7 +54,12 @@ internal static class KeyspaceBinder
             ReplicationFactor = BindFactor(body.ReplicationFactor),
             Retention = body.Retention is null
                 ? TimeSpan.FromHours(1)
-                : Duration.Read("retention", body.Retention, KeyspaceLimits.MinRetention, KeyspaceLimits.MaxRetention),
+                : DurationText.Read(
+                    "retention",
+                    body.Retention,
+                    KeyspaceLimits.MinRetention,
+                    KeyspaceLimits.MaxRetention
+                ),
             SplitKeys = splitKeys,
             DefaultIsolation = BindIsolation(body) ?? IsolationLevel.Snapshot,
             Backups = BindBackups(body),
@@ -148,7 +154,7 @@ internal static class KeyspaceBinder
             : new KeyspacePatch(
                 body.Retention is null
                     ? null
-                    : Duration.Read(
+                    : DurationText.Read(
                         "retention",
                         body.Retention,
                         KeyspaceLimits.MinRetention,

@@ -4,6 +4,7 @@ using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Api.Keyspaces;
 
@@ -57,7 +58,7 @@ public sealed record KeyspaceView(
             keyspace.Partitioning == KeyspacePartitioning.Range ? "range" : "hash",
             keyspace.Partitions,
             keyspace.ReplicationFactor,
-            keyspace.Family == KeyspaceFamily.Strong ? Duration.Format(keyspace.Retention) : null,
+            keyspace.Family == KeyspaceFamily.Strong ? DurationText.Format(keyspace.Retention) : null,
             keyspace.Family == KeyspaceFamily.Strong ? Transactions.Isolation.NameOf(keyspace.DefaultIsolation) : null,
             keyspace.Family == KeyspaceFamily.Eventual ? KeyspaceFinder.NameOf(keyspace.Conflict) : null,
             keyspace.Family == KeyspaceFamily.Eventual ? keyspace.Sloppy : null,

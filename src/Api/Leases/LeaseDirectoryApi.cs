@@ -5,6 +5,7 @@ using GrainDb.Api.OpenApi;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Leases;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -104,9 +105,9 @@ internal sealed class LeaseDirectoryApi(ILeaseDirectory leases)
     private static ListedLeaseView ViewOf(ListedLease lease) =>
         new(
             lease.Digest,
-            Duration.Format(lease.TimeToLive),
+            DurationText.Format(lease.TimeToLive),
             Rfc3339.Format(lease.ExpiresAt),
-            Duration.Format(lease.Remaining),
+            DurationText.Format(lease.Remaining),
             [.. lease.Keys.Select(LeasesApi.ViewOf)],
             lease.KeysUncertain
         );

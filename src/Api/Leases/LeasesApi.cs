@@ -7,6 +7,7 @@ using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Leases;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Leases;
@@ -25,7 +26,7 @@ internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
         var timeout = KeyRequest.ReadTimeout(context.Request.Headers);
         var key = IdempotencyKey.Read(context);
         var body = await JsonBody.ReadAsync(context, LeaseJson.Default.LeaseBody, options.MaxRequestBytes);
-        var timeToLive = Duration.Read(
+        var timeToLive = DurationText.Read(
             "ttl",
             body.Ttl ?? throw BadInput.Request("The JSON body is wrong at $: it needs a ttl, like {\"ttl\":\"10s\"}."),
             LeaseLimits.MinTimeToLive,
@@ -34,7 +35,7 @@ internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
         var home = body is { Keyspace: null, Key: null, Key64: null }
             ? null
             : ReadKey(context, "The JSON body", body.Keyspace, body.Key, body.Key64);
-        var subject = Duration.Format(timeToLive) + (home is null ? "" : $" {home.Keyspace}");
+        var subject = DurationText.Format(timeToLive) + (home is null ? "" : $" {home.Keyspace}");
         var stamp = RequestHash.Stamp(key, "POST /v1/leases", subject, home is null ? default : home.Key.Span);
         var lease = home is null
             ? await store.GrantAsync(timeToLive, stamp, timeout, context.RequestAborted)
@@ -70,7 +71,7 @@ internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
         var caller = Caller.Of(context);
         var details = new LeaseDetails(
             lease.Id,
-            Duration.Format(lease.TimeToLive),
+            DurationText.Format(lease.TimeToLive),
             Rfc3339.Format(lease.ExpiresAt),
             [.. lease.Keys.Where(key => caller?.Covers(key.Keyspace, key.Key.Span) ?? true).Select(ViewOf)]
         );
@@ -129,7 +130,7 @@ internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
 
     private static Task WriteAsync(HttpContext context, LeaseResult lease) =>
         context.Response.WriteAsJsonAsync(
-            new LeaseView(lease.Id, Duration.Format(lease.TimeToLive)) { Held = lease.IsHeld },
+            new LeaseView(lease.Id, DurationText.Format(lease.TimeToLive)) { Held = lease.IsHeld },
             LeaseJson.Default.LeaseView,
             contentType: null,
             context.RequestAborted

@@ -8,6 +8,7 @@ using GrainDb.Api.Sagas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Sagas;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Orders;
@@ -141,7 +142,7 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
 
     private static TimeSpan ReadWait(QueryParameters query) =>
         query.Text(WaitParameter) is { } text
-            ? Duration.Read(WaitParameter, text, TimeSpan.Zero, MaxWait)
+            ? DurationText.Read(WaitParameter, text, TimeSpan.Zero, MaxWait)
             : TimeSpan.Zero;
 
     private static string IdOf(string idempotencyKey)

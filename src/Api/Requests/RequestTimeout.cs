@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Requests;
@@ -12,7 +13,7 @@ internal static class RequestTimeout
     public static readonly TimeSpan Max = TimeSpan.FromSeconds(60);
 
     public static TimeSpan Read(IHeaderDictionary headers) =>
-        Headers.Single(headers, Header) is { } text ? Duration.Read(Header, text, Min, Max) : Default;
+        Headers.Single(headers, Header) is { } text ? DurationText.Read(Header, text, Min, Max) : Default;
 
     /// <summary>Leaves a request that has waited only the rest of its time.</summary>
     public static void Replace(IHeaderDictionary headers, TimeSpan left) =>

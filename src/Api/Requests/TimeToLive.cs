@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Api.Requests;
 
@@ -15,10 +16,7 @@ internal readonly record struct TimeToLive(TimeSpan? Duration, bool Keeps)
         {
             null => default,
             Keep => new(Duration: null, Keeps: true),
-            _ => new(
-                Requests.Duration.Read("ttl", text, KeyLimits.MinTimeToLive, KeyLimits.MaxTimeToLive),
-                Keeps: false
-            ),
+            _ => new(DurationText.Read("ttl", text, KeyLimits.MinTimeToLive, KeyLimits.MaxTimeToLive), Keeps: false),
         };
 
     /// <summary>Parses that of an eventual key.</summary>

@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ring;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.HttpResults;
 
@@ -69,7 +70,7 @@ public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
             yield return $"deleted keyspace '{keyspace}' keeps its disk space until the next backup has saved it; "
                 + "to erase it unsaved, delete it again with --skip-backup";
 
-        static string Show(long seconds) => Duration.Format(TimeSpan.FromSeconds(seconds));
+        static string Show(long seconds) => DurationText.Format(TimeSpan.FromSeconds(seconds));
     }
 }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Unicode;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -39,7 +40,7 @@ internal static class SagaRequest
 
     public static TimeSpan ReadWait(QueryParameters query) =>
         query.Text(WaitParameter) is { } text
-            ? Duration.Read(WaitParameter, text, TimeSpan.Zero, MaxWait)
+            ? DurationText.Read(WaitParameter, text, TimeSpan.Zero, MaxWait)
             : TimeSpan.Zero;
 
     public static int ReadVersion(HttpContext context)

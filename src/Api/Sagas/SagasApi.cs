@@ -6,6 +6,7 @@ using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Sagas;
@@ -168,5 +169,5 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
         $"key-{Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(key)).AsSpan(0, 16))}";
 
     private static TimeSpan? ReadAge(QueryParameters query) =>
-        query.Text("olderThan") is { } text ? Duration.Read("olderThan", text, TimeSpan.Zero, MaxAge) : null;
+        query.Text("olderThan") is { } text ? DurationText.Read("olderThan", text, TimeSpan.Zero, MaxAge) : null;
 }

@@ -5,6 +5,7 @@ using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Api.Transactions;
 
@@ -40,7 +41,7 @@ internal sealed class RequestedClaim
             Claim = _body.Claim is [] || _keys.Count > 0 ? Select(isShared: false) : null,
             SharedClaim = _keys.Count > 0 ? Select(isShared: true) : null,
             LastDuration = _body.LastDuration is { } text
-                ? Duration.Read("lastDuration", text, TimeSpan.Zero, TimeSpan.FromHours(1))
+                ? DurationText.Read("lastDuration", text, TimeSpan.Zero, TimeSpan.FromHours(1))
                 : TimeSpan.Zero,
             RefusesClaims = _body.UseClaims == false,
         };

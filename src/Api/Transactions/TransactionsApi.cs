@@ -6,6 +6,7 @@ using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Transactions;
@@ -193,5 +194,5 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
     private static TimeSpan BindDuration(string? text) =>
         text is null
             ? TransactionLimits.DefaultDuration
-            : Duration.Read("timeout", text, MinDuration, TransactionLimits.MaxDuration);
+            : DurationText.Read("timeout", text, MinDuration, TransactionLimits.MaxDuration);
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Cli.Running;
 
@@ -76,22 +77,8 @@ internal static class OptionTypes
                 ),
         };
 
-    private static TimeSpan? ParseDuration(string text)
-    {
-        var digits = text.AsSpan().IndexOfAnyExceptInRange('0', '9');
-        if (digits <= 0 || !long.TryParse(text.AsSpan(0, digits), out var count))
-            return null;
-        var unit = text[digits..] switch
-        {
-            "ms" => TimeSpan.TicksPerMillisecond,
-            "s" => TimeSpan.TicksPerSecond,
-            "m" => TimeSpan.TicksPerMinute,
-            "h" => TimeSpan.TicksPerHour,
-            "d" => TimeSpan.TicksPerDay,
-            _ => 0,
-        };
-        return unit > 0 && count > 0 && count <= long.MaxValue / unit ? TimeSpan.FromTicks(count * unit) : null;
-    }
+    private static TimeSpan? ParseDuration(string text) =>
+        DurationText.TryParse(text, out var duration) && duration > TimeSpan.Zero ? duration : null;
 
     private static T? Refuse<T>(ArgumentResult result, string name, string rule)
         where T : struct

@@ -1,9 +1,9 @@
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Unicode;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Sagas;
 
@@ -181,54 +181,22 @@ public static class SagaDefinitionJson
         public int? BackwardAttempts { get; init; }
     }
 
-    /// <summary>
-    /// A duration: a whole number and a unit, such as <c>500ms</c>, <c>30s</c>, <c>15m</c>, <c>1h</c> or <c>7d</c>. It
-    /// is written with the largest unit that divides it.
-    /// </summary>
     private sealed class DurationConverter : JsonConverter<TimeSpan>
     {
-        private static readonly (string Unit, long Ticks)[] Units =
-        [
-            ("d", TimeSpan.TicksPerDay),
-            ("h", TimeSpan.TicksPerHour),
-            ("m", TimeSpan.TicksPerMinute),
-            ("s", TimeSpan.TicksPerSecond),
-            ("ms", TimeSpan.TicksPerMillisecond),
-        ];
-
         public override TimeSpan Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
         {
             if (reader.TokenType != JsonTokenType.String)
                 throw new JsonException("a duration must be a string: a whole number with its unit, ms, s, m, h or d.");
             var text = reader.GetString()!;
-            var digits = text.AsSpan().IndexOfAnyExceptInRange('0', '9');
-            if (
-                digits > 0
-                && long.TryParse(text.AsSpan(0, digits), NumberStyles.None, CultureInfo.InvariantCulture, out var count)
-            )
-            {
-                foreach (var (unit, ticks) in Units)
-                {
-                    if (text.AsSpan(digits).SequenceEqual(unit) && count <= TimeSpan.MaxValue.Ticks / ticks)
-                        return TimeSpan.FromTicks(count * ticks);
-                }
-            }
-
+            if (DurationText.TryParse(text, out var duration))
+                return duration;
             throw new JsonException(
                 $"'{(text.Length <= 64 ? text : text[..64])}' is not a duration; "
                     + "use a whole number with its unit, ms, s, m, h or d."
             );
         }
 
-        public override void Write(Utf8JsonWriter writer, TimeSpan value, JsonSerializerOptions options)
-        {
-            var (unit, ticks) =
-                value == TimeSpan.Zero
-                    ? ("s", TimeSpan.TicksPerSecond)
-                    : Array.Find(Units, unit =>
-                        value.Ticks % unit.Ticks == 0 || unit.Ticks == TimeSpan.TicksPerMillisecond
-                    );
-            writer.WriteStringValue(string.Create(CultureInfo.InvariantCulture, $"{value.Ticks / ticks}{unit}"));
-        }
+        public override void Write(Utf8JsonWriter writer, TimeSpan value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(DurationText.Format(value));
     }
 }

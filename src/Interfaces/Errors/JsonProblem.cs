@@ -126,5 +126,5 @@ public static class JsonProblem
         return place < 0 ? message : message[..place];
     }
 
-    private static string Shorten(string name) => name.Length <= 64 ? name : $"{name[..64]}…";
+    internal static string Shorten(string name) => name.Length <= 64 ? name : $"{name[..64]}…";
 }

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
-using GrainDb.Api.Requests;
 using GrainDb.Engine.Backups;
 using GrainDb.Grains.Hosting;
+using GrainDb.Interfaces.Values;
 using GrainDb.Membership.Starting;
 using static GrainDb.Membership.Starting.NodeAddressing;
 
@@ -84,17 +84,13 @@ internal static class SettingRules
 
     public static TimeSpan Delay(string text, bool hasRegions)
     {
-        var number =
-            text == "0" ? text
-            : text.EndsWith("ms", StringComparison.Ordinal) ? text[..^2]
-            : "";
         if (
-            !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds)
-            || milliseconds > MaxDelayMilliseconds
+            !DurationText.TryParse(text == "0" ? "0ms" : text, out var delay)
+            || delay.TotalMilliseconds > MaxDelayMilliseconds
         )
             throw new FormatException($"must be from 0ms to {MaxDelayMilliseconds}ms, as in 40ms");
-        return hasRegions || milliseconds == 0
-            ? TimeSpan.FromMilliseconds(milliseconds)
+        return hasRegions || delay == TimeSpan.Zero
+            ? delay
             : throw new FormatException($"needs {Settings.Regions.Option}");
     }
 
@@ -107,11 +103,13 @@ internal static class SettingRules
         : FullPath(text);
 
     public static TimeSpan BackupTime(SettingText text) =>
-        Duration.TryParse(text.Value, out var time) && time >= BackupSchedule.Shortest && time <= BackupSchedule.Longest
+        DurationText.TryParse(text.Value, out var time)
+        && time >= BackupSchedule.Shortest
+        && time <= BackupSchedule.Longest
             ? time
             : throw new FormatException(
-                $"must be from {Duration.Format(BackupSchedule.Shortest)} to "
-                    + $"{Duration.Format(BackupSchedule.Longest)}, a whole number with s, m, h or d"
+                $"must be from {DurationText.Format(BackupSchedule.Shortest)} to "
+                    + $"{DurationText.Format(BackupSchedule.Longest)}, a whole number with s, m, h or d"
             );
 
     public static string? OptionalFile(string text) =>

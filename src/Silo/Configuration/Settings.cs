@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Net;
-using GrainDb.Api.Requests;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Values;
 using GrainDb.Membership.Starting;
 using static GrainDb.Membership.Starting.NodeAddressing;
 using static GrainDb.Silo.Configuration.SettingRules;
@@ -444,7 +444,7 @@ public static class Settings
         Option = "--backup-every",
         Placeholder = "TIME",
         Default = "",
-        Format = every => Duration.Format(every!.Value),
+        Format = every => DurationText.Format(every!.Value),
         Help = "take a backup so often, as in 5m",
         Apply = (node, time) => node.BackupEvery = time,
         Meaning = "`10s` to `3650d`. The time between [scheduled backups](scheduled-backups.md).",
@@ -454,8 +454,8 @@ public static class Settings
     {
         Option = "--backup-full-every",
         Placeholder = "T",
-        Default = Duration.Format(BackupSchedule.DefaultFullEvery),
-        Format = Duration.Format,
+        Default = DurationText.Format(BackupSchedule.DefaultFullEvery),
+        Format = DurationText.Format,
         Help = "how often one of these is full; the others have only the changes",
         Apply = (node, time) => node.BackupFullEvery = time,
         Meaning = "`10s` to `3650d`. The time between the full ones.",
@@ -465,8 +465,8 @@ public static class Settings
     {
         Option = "--backup-keep",
         Placeholder = "TIME",
-        Default = Duration.Format(BackupSchedule.DefaultKeep),
-        Format = Duration.Format,
+        Default = DurationText.Format(BackupSchedule.DefaultKeep),
+        Format = DurationText.Format,
         Help = "delete those that only older moments need",
         Apply = (node, time) => node.BackupKeep = time,
         Meaning =

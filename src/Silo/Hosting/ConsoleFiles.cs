@@ -34,9 +34,7 @@ internal static class ConsoleFiles
         {
             var file = new Lazy<IResult>(() => Load(resource, requiresKeys));
             var path = resource == Index ? Root : resource.Replace('\\', '/'); // a build on Windows has backslashes
-            routes
-                .MapGet(path, context => WriteAsync(context, file.Value))
-                .Needs(Permission.Open);
+            routes.MapGet(path, context => WriteAsync(context, file.Value)).Needs(Permission.Open);
         }
     }
 

@@ -15,12 +15,11 @@ internal static class DashboardRoutes
     {
         var gate = new Lock();
         RequestDelegate? routes = null;
-        return application
-            .MapGet(Prefix + "/{**rest}", context =>
-            {
-                context.SetEndpoint(null); // routing skips a request that already has an endpoint
-                return Routes()(context);
-            });
+        return application.MapGet(Prefix + "/{**rest}", context =>
+        {
+            context.SetEndpoint(null); // routing skips a request that already has an endpoint
+            return Routes()(context);
+        });
 
         // Unlike Lazy, this tries again after a failure, such as a lack of memory.
         RequestDelegate Routes()

@@ -1,5 +1,5 @@
 using CsCheck;
-using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Api.Tests.Requests;
 
@@ -14,7 +14,7 @@ public sealed class DurationTests
     [InlineData("0s", 0)]
     public void Units(string text, long milliseconds)
     {
-        Assert.True(Duration.TryParse(text, out var duration));
+        Assert.True(DurationText.TryParse(text, out var duration));
         Assert.Equal(milliseconds, (long)duration.TotalMilliseconds);
     }
 
@@ -32,7 +32,7 @@ public sealed class DurationTests
     [InlineData("99999999999999999999d")]
     [InlineData("9999999999d")]
     [InlineData("\u0663s")]
-    public void Other_texts_are_none(string? text) => Assert.False(Duration.TryParse(text, out _));
+    public void Other_texts_are_none(string? text) => Assert.False(DurationText.TryParse(text, out _));
 
     [Theory]
     [InlineData("soon", 0, 60_000)]
@@ -43,16 +43,16 @@ public sealed class DurationTests
         var (shortest, longest) = (TimeSpan.FromMilliseconds(least), TimeSpan.FromMilliseconds(most));
 
         var detail = Assert
-            .Throws<GrainDbException>(() => Duration.Read("wait", text, shortest, longest))
+            .Throws<GrainDbException>(() => DurationText.Read("wait", text, shortest, longest))
             .Failure.Detail;
 
         Assert.StartsWith($"wait is '{text}'; ", detail, StringComparison.Ordinal);
         var shown = detail[(detail.IndexOf(';', StringComparison.Ordinal) + 1)..]
             .Split(' ', ',')
-            .Where(word => Duration.TryParse(word, out _))
+            .Where(word => DurationText.TryParse(word, out _))
             .ToList();
         Assert.Equal(2, shown.Count);
-        Assert.All(shown, example => Duration.Read("wait", example, shortest, longest));
+        Assert.All(shown, example => DurationText.Read("wait", example, shortest, longest));
     }
 
     [Fact]
@@ -61,7 +61,7 @@ public sealed class DurationTests
             .Sample(milliseconds =>
             {
                 var duration = TimeSpan.FromTicks(milliseconds * TimeSpan.TicksPerMillisecond);
-                return Duration.TryParse(Duration.Format(duration), out var back) && back == duration;
+                return DurationText.TryParse(DurationText.Format(duration), out var back) && back == duration;
             });
 
     [Theory]
@@ -70,5 +70,5 @@ public sealed class DurationTests
     [InlineData(86_400_000, "1d")]
     [InlineData(1, "1ms")]
     public void The_largest_unit_is_written(long milliseconds, string text) =>
-        Assert.Equal(text, Duration.Format(TimeSpan.FromMilliseconds(milliseconds)));
+        Assert.Equal(text, DurationText.Format(TimeSpan.FromMilliseconds(milliseconds)));
 }

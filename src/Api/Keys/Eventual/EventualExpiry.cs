@@ -1,6 +1,7 @@
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Keys.Eventual;
@@ -23,7 +24,7 @@ internal readonly record struct EventualExpiry(Timestamp At, TimeSpan? TimeToLiv
         if (!AsOf.TryParse(text, out var parsed) || parsed.Milliseconds == 0 || parsed > latest)
             throw BadInput.Request(
                 $"{KeyHeaders.ExpiresAt} is '{QueryParameters.Shorten(text)}'; it must be an RFC 3339 time with its "
-                    + $"offset, at most {Duration.Format(KeyLimits.MaxTimeToLive)} ahead."
+                    + $"offset, at most {DurationText.Format(KeyLimits.MaxTimeToLive)} ahead."
             );
         return Fixed(Timestamp.FromTime(parsed.ToTime()), Timestamp.FromTime(now));
     }

@@ -37,7 +37,11 @@ internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
             }
         );
         // The empty one: a node on loopback needs no key.
-        document.Security = [new() { [new OpenApiSecuritySchemeReference(StoredDocument.SecurityScheme, document)] = [] }, []];
+        document.Security =
+        [
+            new() { [new OpenApiSecuritySchemeReference(StoredDocument.SecurityScheme, document)] = [] },
+            [],
+        ];
         return Task.CompletedTask;
     }
 }

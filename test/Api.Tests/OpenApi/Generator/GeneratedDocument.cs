@@ -12,8 +12,7 @@ namespace GrainDb.Api.Tests.OpenApi.Generator;
 /// </summary>
 internal static class GeneratedDocument
 {
-    public static void Add(IServiceCollection services) =>
-        services.AddOpenApi(StoredDocument.Name, openApi =>
+    public static void Add(IServiceCollection services) => services.AddOpenApi(StoredDocument.Name, openApi =>
         {
             openApi.CreateSchemaReferenceId = BodySchemas.NameForFramework;
             openApi.AddDocumentTransformer<DocumentTransformer>();

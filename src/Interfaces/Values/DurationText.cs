@@ -1,13 +1,14 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using GrainDb.Interfaces.Errors;
 
-namespace GrainDb.Api.Requests;
+namespace GrainDb.Interfaces.Values;
 
 /// <summary>
 /// Parses and formats durations: a whole number and a unit, like <c>500ms</c>, <c>60s</c>, <c>15m</c>, <c>1h</c>,
-/// <c>7d</c>.
+/// <c>7d</c>. Definitions of sagas are stored and hashed in this form, so the output must not change.
 /// </summary>
-internal static class Duration
+public static class DurationText
 {
     private static readonly (string Unit, long Ticks)[] Units =
     [
@@ -18,14 +19,19 @@ internal static class Duration
         ("d", TimeSpan.TicksPerDay),
     ];
 
-    public static TimeSpan Read(string name, string text, TimeSpan least, TimeSpan most) =>
-        TryParse(text, out var duration) && duration >= least && duration <= most
-            ? duration
-            : throw BadInput.Request(
-                $"{name} is '{QueryParameters.Shorten(text)}'; "
-                    + $"it must be from {Format(least)} to {Format(most)}, a whole number with its unit."
-            );
+    /// <summary>Reads a header, parameter or member of a request, whose name the error repeats.</summary>
+    /// <exception cref="GrainDbException">The text is no duration, or is out of bounds.</exception>
+    internal static TimeSpan Read(string name, string text, TimeSpan least, TimeSpan most)
+    {
+        if (TryParse(text, out var duration) && duration >= least && duration <= most)
+            return duration;
+        var detail =
+            $"{name} is '{JsonProblem.Shorten(text)}'; "
+            + $"it must be from {Format(least)} to {Format(most)}, a whole number with its unit.";
+        throw new GrainDbException(Failure.NotApplied(Errors.ErrorCode.InvalidRequest, detail));
+    }
 
+    /// <summary>Returns false if the text is no duration, or if a <see cref="TimeSpan"/> cannot hold it.</summary>
     public static bool TryParse([NotNullWhen(true)] string? text, out TimeSpan duration)
     {
         duration = default;
