@@ -1,5 +1,4 @@
 using GrainDb.Membership;
-using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
 
 namespace GrainDb.Silo.CommandLine;
@@ -7,26 +6,24 @@ namespace GrainDb.Silo.CommandLine;
 /// <summary><c>graindb init</c> and <c>graindb migrate-membership</c>.</summary>
 internal static class FoundingCommands
 {
-    /// <exception cref="StartRefusedException">The command cannot be carried out.</exception>
-    public static void Run(Invocation.Serve where, bool isMigration, TextWriter output, TimeProvider time)
+    public static void Init(GivenSettings given, TextWriter output, TimeProvider time)
     {
-        var configuration = ConfigurationSources.Load(where);
-        var data = ServerOptionsReader.Read(configuration, where.Settings, Settings.Data);
-        var region = where.Settings.ContainsKey(Settings.Region.Key)
-            ? ServerOptionsReader.Read(configuration, where.Settings, Settings.Region)
+        var configuration = ConfigurationSources.Load(given.ConfigFile);
+        var data = ServerOptionsReader.Read(configuration, given.Texts, Settings.Data);
+        int? nodes = given.Texts.ContainsKey(Settings.Nodes.Key)
+            ? ServerOptionsReader.Read(configuration, given.Texts, Settings.Nodes)
             : null;
-        int? nodes = where.Settings.ContainsKey(Settings.Nodes.Key)
-            ? ServerOptionsReader.Read(configuration, where.Settings, Settings.Nodes)
+        Founding.Init(data, output, time, nodes);
+    }
+
+    public static void Migrate(GivenSettings given, TextWriter output, TimeProvider time)
+    {
+        var configuration = ConfigurationSources.Load(given.ConfigFile);
+        var data = ServerOptionsReader.Read(configuration, given.Texts, Settings.Data);
+        var node = ServerOptionsReader.Read(configuration, given.Texts, Settings.Node);
+        var region = given.Texts.ContainsKey(Settings.Region.Key)
+            ? ServerOptionsReader.Read(configuration, given.Texts, Settings.Region)
             : null;
-        if (isMigration)
-            Founding.Migrate(
-                data,
-                ServerOptionsReader.Read(configuration, where.Settings, Settings.Node),
-                output,
-                time,
-                region
-            );
-        else
-            Founding.Init(data, output, time, nodes);
+        Founding.Migrate(data, node, output, time, region);
     }
 }

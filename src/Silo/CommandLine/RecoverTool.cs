@@ -9,18 +9,20 @@ namespace GrainDb.Silo.CommandLine;
 /// <summary><c>graindb recover --data</c>: recovers the catalog on a stopped node.</summary>
 internal static class RecoverTool
 {
+    /// <summary>Shows a preview, unless <paramref name="confirmed"/> is the plan of one.</summary>
     /// <exception cref="StartRefusedException">The command cannot be carried out.</exception>
-    public static void Run(Invocation.RecoverCatalog command, TextWriter output, TimeProvider time)
+    public static void Run(GivenSettings given, string? lost, string? confirmed, TextWriter output, TimeProvider time)
     {
-        var (configuration, given) = (ConfigurationSources.Load(command.Where), command.Where.Settings);
-        var data = ServerOptionsReader.Read(configuration, given, Settings.Data);
-        var node = ServerOptionsReader.Read(configuration, given, Settings.Node);
+        var configuration = ConfigurationSources.Load(given.ConfigFile);
+        var data = ServerOptionsReader.Read(configuration, given.Texts, Settings.Data);
+        var node = ServerOptionsReader.Read(configuration, given.Texts, Settings.Node);
         var directory = Path.Combine(data, node);
         if (!Founding.HasData(directory))
             throw new StartRefusedException($"recover: {directory} is not the directory of a node");
-        var catalog = new StoppedCatalog(new NativeFileSystem(), directory, node, command.Lost, time);
+        var lostNodes = (lost ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var catalog = new StoppedCatalog(new NativeFileSystem(), directory, node, [.. lostNodes.Distinct()], time);
         var (plan, lines) = Preview(catalog, node);
-        if (command.Plan is null)
+        if (confirmed is null)
         {
             foreach (var line in lines)
                 output.WriteLine(line);
@@ -28,14 +30,14 @@ internal static class RecoverTool
             return;
         }
 
-        if (command.Plan != plan)
+        if (confirmed != plan)
             throw new StartRefusedException(
                 "recover: the catalog or --lost is not that of this plan; leave --confirm out for a new preview"
             );
 
         // The catalog comes last, because it ends the plan.
-        var region = given.ContainsKey(Settings.Region.Key)
-            ? ServerOptionsReader.Read(configuration, given, Settings.Region)
+        var region = given.Texts.ContainsKey(Settings.Region.Key)
+            ? ServerOptionsReader.Read(configuration, given.Texts, Settings.Region)
             : null;
         if (Founding.TryBeginAnew(data, node, output, time, region))
             output.WriteLine(

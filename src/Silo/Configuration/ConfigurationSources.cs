@@ -11,15 +11,14 @@ namespace GrainDb.Silo.Configuration;
 /// </summary>
 public static class ConfigurationSources
 {
-    /// <param name="invocation">Names the file.</param>
+    /// <param name="file">The file of <c>--config</c>.</param>
     /// <param name="errors">Receives warnings.</param>
     /// <exception cref="StartRefusedException">A file is missing, is not JSON, or has a misplaced setting.</exception>
-    public static IConfigurationRoot Load(Invocation.Serve invocation, TextWriter? errors = null)
+    public static IConfigurationRoot Load(string? file, TextWriter? errors = null)
     {
-        ArgumentNullException.ThrowIfNull(invocation);
         var builder = new ConfigurationBuilder();
         AddFile(builder, "appsettings.json", Path.GetFullPath("appsettings.json"), optional: true, errors);
-        if (invocation.ConfigFile is { } file)
+        if (file is not null)
         {
             if (file.Length == 0 || !PathStatus.IsFile(file))
                 throw new StartRefusedException($"--config {file}: no such file");

@@ -1,7 +1,6 @@
 using System.Net;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Silo.Clustering;
-using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -54,8 +53,5 @@ public sealed class WildcardAddressTests
         );
 
     private static ServerOptions Read(params string[] args) =>
-        ServerOptionsReader.Read(
-            new ConfigurationBuilder().Build(),
-            Assert.IsType<Invocation.Serve>(CommandLineParser.Parse(args)).Settings
-        );
+        ServerOptionsReader.Read(new ConfigurationBuilder().Build(), GivenSettings.Of(Commands.Parse(args)).Texts);
 }

@@ -1,5 +1,4 @@
 using GrainDb.Silo.Clustering;
-using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;
 using Xunit;
@@ -74,9 +73,9 @@ public sealed class EmbeddedSizeTests : IDisposable
 
     private EmbeddedSize Start(params string[] args)
     {
-        var serve = Assert.IsType<Invocation.Serve>(CommandLineParser.Parse([.. args, "--data", _directory]));
+        var serve = GivenSettings.Of(Commands.Parse([.. args, "--data", _directory]));
         return EmbeddedSize.Prepare(
-            Assert.IsType<EmbeddedOptions>(ServerOptionsReader.Read(new ConfigurationBuilder().Build(), serve.Settings))
+            Assert.IsType<EmbeddedOptions>(ServerOptionsReader.Read(new ConfigurationBuilder().Build(), serve.Texts))
         );
     }
 }

@@ -1,6 +1,5 @@
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering;
-using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;
 using Xunit;
@@ -110,8 +109,6 @@ public sealed class RegionSettingsTests : IDisposable
     private ServerOptions Read(string arguments) =>
         ServerOptionsReader.Read(
             new ConfigurationBuilder().Build(),
-            Assert
-                .IsType<Invocation.Serve>(CommandLineParser.Parse(["--data", _directory.Path, .. arguments.Split(' ')]))
-                .Settings
+            GivenSettings.Of(Commands.Parse(["--data", _directory.Path, .. arguments.Split(' ')])).Texts
         );
 }

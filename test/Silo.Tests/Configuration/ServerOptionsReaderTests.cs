@@ -1,6 +1,5 @@
 using System.Net;
 using GrainDb.Membership.Starting;
-using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -22,13 +21,13 @@ public sealed class ServerOptionsReaderTests
 
     private static ServerOptions Read(string[] args, params (string Key, string Value)[] configuration)
     {
-        var serve = Assert.IsType<Invocation.Serve>(CommandLineParser.Parse(args));
+        var serve = GivenSettings.Of(Commands.Parse(args));
         var root = new ConfigurationBuilder()
             .AddInMemoryCollection(
                 configuration.Select(pair => KeyValuePair.Create<string, string?>($"GrainDb:{pair.Key}", pair.Value))
             )
             .Build();
-        return ServerOptionsReader.Read(root, serve.Settings);
+        return ServerOptionsReader.Read(root, serve.Texts);
     }
 
     private static string Refusal(string[] args, params (string Key, string Value)[] configuration) =>
