@@ -30,6 +30,15 @@ public static class Verbs
         args is [var first, ..]
         && (first.StartsWith('-') ? CommonOptions.Has(first) : All().Any(verb => verb.Name == first));
 
+    /// <summary>Parses a command line of the program, whether it is for a verb or for the server.</summary>
+    public static ParseResult Parse(Command root, IEnumerable<string> args) =>
+        root.Parse(
+            // The parser would take a first argument like --data=/var/lib/graindb for the path of the program.
+            [root.Name, .. args],
+            // Without a replacer, @ada is a key and not a file of arguments.
+            new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = false }
+        );
+
     /// <summary>Runs a verb on the streams of this process, and returns its exit code.</summary>
     public static Task<int> RunAsync(IReadOnlyList<string> args) =>
         RunAsync(args, Shell.OfProcess(), TimeToStop, CancellationToken.None);
@@ -51,11 +60,7 @@ public static class Verbs
             root.Add(verb);
         Bind(root, common, shell);
 
-        // Without a replacer, @ada is a key and not a file of arguments.
-        var parsed = root.Parse(
-            args,
-            new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = false }
-        );
+        var parsed = Parse(root, args);
         if (FindMistake(parsed) is { } mistake)
         {
             shell.Errors.WriteLine($"graindb: {Shown.Line(mistake)} --help shows the command line.");

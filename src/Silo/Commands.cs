@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using GrainDb.Cli;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
@@ -63,8 +64,8 @@ internal static class Commands
         );
 
         // The parser drops the empty value of `--join=`, and would take the next argument for it.
-        string[] arguments = [.. args.SelectMany<string, string>(arg => IsEmptyOption(arg) ? [arg[..^1], ""] : [arg])];
-        var result = root.Parse(arguments, new() { ResponseFileTokenReplacer = null, EnablePosixBundling = false });
+        var arguments = args.SelectMany<string, string>(arg => IsEmptyOption(arg) ? [arg[..^1], ""] : [arg]);
+        var result = Verbs.Parse(root, arguments);
         if (result.GetResult(help) is null && FindMistake(result) is { } mistake)
             throw new StartRefusedException($"{mistake}, --help shows the command line");
         return result;
@@ -115,7 +116,9 @@ internal static class Commands
             && parsed.RootCommandResult.Children.OfType<OptionResult>().FirstOrDefault() is { } early
         )
             return $"{early.Option.Name}: must not stand before {command.Command.Name}";
-        return parsed.Errors is [var error, ..] ? $"{command.Command.Name}: {error.Message.TrimEnd('.')}" : null;
+        if (command.Command.Action is null)
+            return $"{command.Command.Name}: needs one of {string.Join(", ", command.Command.Subcommands.Select(below => below.Name))}";
+        return parsed.Errors is [var error, ..] ? error.Message.TrimEnd('.') : null;
     }
 
     /// <summary>Reads the settings, and warns of variables that look like settings and are none.</summary>

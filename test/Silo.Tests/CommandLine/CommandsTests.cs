@@ -106,9 +106,9 @@ public sealed class CommandsTests
             { ["--data", "d", "init"], "--data: must not stand before init" },
             { ["init", "--node", "a"], "--node: unknown option" },
             { ["recover", "--node", "a", "--lost"], "--lost: needs a value" },
-            { ["wal"], "wal: Required command was not provided" },
+            { ["wal"], "wal: needs one of inspect, verify, replay" },
             { ["wal", "mend", "x"], "'mend': unexpected argument" },
-            { ["wal", "verify"], "verify: Required argument missing for command: 'verify'" },
+            { ["wal", "verify"], "Required argument missing for command: 'verify'" },
             { ["wal", "inspect", "/", "more"], "'more': unexpected argument" },
         };
 

@@ -11,9 +11,8 @@ public sealed class ConfigurationSourcesTests
     {
         using var directory = new TemporaryDirectory();
         File.WriteAllText(directory["c.json"], """{"GrainDb":{"Nodes":2,"Http":"http://127.0.0.1:9999"}}""");
-        var serve = directory["c.json"];
         var options = Assert.IsType<EmbeddedOptions>(
-            ServerOptionsReader.Read(ConfigurationSources.Load(serve), serve.Settings)
+            ServerOptionsReader.Read(ConfigurationSources.Load(directory["c.json"]), new Dictionary<string, string>())
         );
         Assert.Equal(2, options.Nodes);
         Assert.Equal(9999, options.Http.Port);

@@ -96,7 +96,7 @@ public sealed class MisplacedSettingsTests
     {
         using var directory = new TemporaryDirectory();
         File.WriteAllText(directory["c.json"], json);
-        return ConfigurationSources.Load(new(NoOptions, directory["c.json"]));
+        return ConfigurationSources.Load(directory["c.json"]);
     }
 
     private static IReadOnlyList<string> CheckShared(string json)

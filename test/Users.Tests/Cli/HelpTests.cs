@@ -37,6 +37,11 @@ public sealed class HelpTests
     public void The_server_keeps_its_command_lines(bool isVerb, params string[] args) =>
         Assert.Equal(isVerb, Verbs.Match(args));
 
+    /// <summary>The time limit is checked after the command line is parsed, and before anything is sent.</summary>
+    [Fact]
+    public Task A_first_option_can_end_with_the_name_of_the_program() =>
+        new User("unused").FailsAsync(2, "--timeout is 61s", "--ca=/etc/graindb", "status", "--timeout", "61s");
+
     private static IEnumerable<string> NamesOf(Command verb) =>
         verb.Subcommands.SelectMany(NamesOf).Select(below => $"{verb.Name} {below}").Prepend(verb.Name);
 
