@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing;
 
-namespace GrainDb.Silo.Health;
+namespace GrainDb.Api.Health;
 
 /// <summary>
 /// <c>/health/live</c>, <c>/health/ready</c>, <c>/health/startup</c>, <c>/health/may-stop</c>. If the answer is no, it

@@ -2,7 +2,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace GrainDb.Silo.Health;
+namespace GrainDb.Api.Health;
 
 /// <summary>
 /// Whether the nodes of this process are ready to serve. They are not from the beginning of a shutdown on.

@@ -1,6 +1,6 @@
 using System.Net;
+using GrainDb.Api.Health;
 using GrainDb.Interfaces.Nodes;
-using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;

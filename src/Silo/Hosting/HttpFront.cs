@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Security.Cryptography.X509Certificates;
 using GrainDb.Api;
 using GrainDb.Api.Errors;
+using GrainDb.Api.Health;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Health;
 using GrainDb.Silo.Telemetry;
 using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
 

@@ -1,12 +1,12 @@
 using GrainDb.Api;
 using GrainDb.Api.Access;
+using GrainDb.Api.Health;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Requests;
 using GrainDb.Api.Telemetry;
 using GrainDb.Engine.Wal;
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Scalar.AspNetCore;
 

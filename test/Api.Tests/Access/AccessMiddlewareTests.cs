@@ -1,9 +1,9 @@
 using System.Net;
 using GrainDb.Api.Access;
+using GrainDb.Api.Health;
 using GrainDb.Api.Tests.Fakes;
 using GrainDb.Api.Tests.Serving;
 using GrainDb.Interfaces.Access;
-using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;

@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using GrainDb.Api.Errors;
+using GrainDb.Api.Health;
 using GrainDb.Api.Tests.OpenApi.Generator;
 using GrainDb.Api.Tests.Serving;
-using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 

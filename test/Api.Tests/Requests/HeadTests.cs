@@ -1,5 +1,5 @@
+using GrainDb.Api.Health;
 using GrainDb.Api.Tests.Serving;
-using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -39,7 +39,7 @@ internal sealed class BodySchemas(
 
         // The health routes leave their description to the framework.
         var isOurs =
-            (type.Assembly == typeof(GrainDbApi).Assembly && type.Namespace is not "GrainDb.Silo.Health")
+            (type.Assembly == typeof(GrainDbApi).Assembly && type.Namespace is not "GrainDb.Api.Health")
             || type.Assembly == typeof(ErrorCode).Assembly;
         return isOurs || type == typeof(JsonElement) ? null : OpenApiOptions.CreateDefaultSchemaReferenceId(info);
     }
