@@ -13,7 +13,7 @@ namespace GrainDb.Api.Admin;
 /// Always true: the collection has run, and pending says where it left old versions. A failure returns a problem
 /// document instead.
 /// </param>
-public sealed record GarbageCollected(bool Collected)
+internal sealed record GarbageCollected(bool Collected)
 {
     /// <summary>
     /// The strong ranges that may still have versions from before their retention. They were idle, had a new leader, or
@@ -26,17 +26,17 @@ public sealed record GarbageCollected(bool Collected)
 /// <param name="Range">The range.</param>
 /// <param name="Code">Error code.</param>
 /// <param name="Detail">Why.</param>
-public sealed record CheckpointFailure(long Range, string Code, string Detail);
+internal sealed record CheckpointFailure(long Range, string Code, string Detail);
 
 /// <summary>The result of writing all checkpoints.</summary>
 /// <param name="Checkpointed">Number of ranges whose checkpoint was written.</param>
 /// <param name="Idle">Number of ranges that are not in memory, and so need no checkpoint.</param>
 /// <param name="Failed">Ranges whose checkpoint failed.</param>
-public sealed record ClusterCheckpointed(int Checkpointed, int Idle, IReadOnlyList<CheckpointFailure> Failed);
+internal sealed record ClusterCheckpointed(int Checkpointed, int Idle, IReadOnlyList<CheckpointFailure> Failed);
 
 /// <summary>The settings of a node.</summary>
 /// <param name="Settings">Values by name. Secrets are redacted.</param>
-public sealed record EffectiveSettings(IReadOnlyDictionary<string, string> Settings);
+internal sealed record EffectiveSettings(IReadOnlyDictionary<string, string> Settings);
 
 internal sealed class AdminApi(IClusterView cluster, ApiOptions options)
 {

@@ -7,7 +7,7 @@ namespace GrainDb.Api.Changes;
 // Only for the OpenAPI document. WatchApi writes these answers member by member.
 
 /// <summary>Answer to a long poll: the next changes in order; none if there were none in time.</summary>
-public sealed record WatchPage(
+internal sealed record WatchPage(
     IReadOnlyList<WatchRow> Events,
     [property: Description("The position after the last event. Send it as ?from= for the changes that follow.")]
         string Cursor,
@@ -20,7 +20,7 @@ public sealed record WatchPage(
 /// deletion, it has the value as value, json or value64.
 /// </summary>
 [OmitsNulls]
-public sealed record WatchRow(
+internal sealed record WatchRow(
     [property: Description("put or delete.")] [property: ClosedSet("put delete")] string Event,
     [property: Description("The position after this event. An event always has the same cursor.")] string Cursor,
     string Keyspace,

@@ -6,7 +6,7 @@ using GrainDb.Api.Requests;
 namespace GrainDb.Api.Conflicts;
 
 /// <summary>The body of <c>POST /v1/conflicts/{id}/resolve</c>: exactly one decision.</summary>
-public sealed record ResolveBody
+internal sealed record ResolveBody
 {
     [Description("true: the current value is right. Nothing is written, and the conflict is removed from the list.")]
     public bool? Accept { get; init; }
@@ -55,10 +55,10 @@ public sealed record ResolveBody
 /// <param name="Version">Its timestamp.</param>
 /// <param name="Dot">Its dot.</param>
 /// <param name="Context">The context for your next write of the key.</param>
-public sealed record ResolvedWrite(string Version, string Dot, string Context);
+internal sealed record ResolvedWrite(string Version, string Dot, string Context);
 
 /// <summary>The result of resolving a conflict.</summary>
-public sealed record ResolvedConflict
+internal sealed record ResolvedConflict
 {
     [Description("The new value's write; null if you accepted the current value.")]
     public required ResolvedWrite? Written { get; init; }
@@ -78,7 +78,7 @@ public sealed record ResolvedConflict
 
 /// <summary>A page of resolved conflicts, newest first.</summary>
 [OmitsNulls]
-public sealed record ConflictList(
+internal sealed record ConflictList(
     IReadOnlyList<ConflictRow> Conflicts,
     [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor,
     [property: Description(
@@ -90,7 +90,7 @@ public sealed record ConflictList(
 
 /// <summary>A resolved conflict between concurrent writes of one key.</summary>
 [OmitsNulls]
-public sealed record ConflictRow(
+internal sealed record ConflictRow(
     [property: Description("For POST /v1/conflicts/{id}/resolve; absent in a strong keyspace.")] string? Id,
     string Keyspace,
     string? Key,
@@ -112,7 +112,7 @@ public sealed record ConflictRow(
 
 /// <summary>A value that lost the conflict.</summary>
 [OmitsNulls]
-public sealed record LoserRow(
+internal sealed record LoserRow(
     [property: Description("Absent in a strong keyspace.")] string? Dot,
     string Version,
     [property: Description("Whether it was a deletion; then there is no value.")] bool Deleted,

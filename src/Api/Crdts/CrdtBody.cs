@@ -9,7 +9,7 @@ using GrainDb.Api.Requests;
 namespace GrainDb.Api.Crdts;
 
 /// <summary>The body of <c>POST /v1/crdt/{keyspace}/{key}</c>: exactly one member.</summary>
-public sealed record CrdtBody
+internal sealed record CrdtBody
 {
     [Description("Counters: the amount to add, a 64-bit integer; can be negative.")]
     public long? Increment { get; init; }
@@ -33,7 +33,7 @@ public sealed record CrdtBody
 /// <param name="Bytes">The element.</param>
 [JsonConverter(typeof(CrdtElementConverter))]
 [Shapes(typeof(string), typeof(CrdtBytes))]
-public sealed record CrdtElement(byte[] Bytes);
+internal sealed record CrdtElement(byte[] Bytes);
 
 /// <summary>An element as base64url.</summary>
 internal sealed record CrdtBytes(string Value64);

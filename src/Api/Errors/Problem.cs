@@ -9,7 +9,7 @@ namespace GrainDb.Api.Errors;
 /// <see cref="ProblemMapper"/> writes the bodies.
 /// </summary>
 [OmitsNulls(AlsoNull = nameof(CurrentVersion))]
-public sealed record Problem
+internal sealed record Problem
 {
     [Description("/problems/{code}. A GET there explains the code.")]
     public required string Type { get; init; }
@@ -67,7 +67,7 @@ public sealed record Problem
 
 /// <summary>A key in a problem document.</summary>
 [OmitsNulls]
-public sealed record ProblemKey
+internal sealed record ProblemKey
 {
     public required string Keyspace { get; init; }
 

@@ -13,7 +13,7 @@ namespace GrainDb.Api.Health;
 /// <c>/health/live</c>, <c>/health/ready</c>, <c>/health/startup</c>, <c>/health/may-stop</c>. If the answer is no, it
 /// is a problem document <c>unavailable</c> with the reason.
 /// </summary>
-public static class HealthEndpoints
+internal static class HealthEndpoints
 {
     private const string Disk = "disk";
     private const string Memory = "memory";
@@ -120,4 +120,4 @@ public static class HealthEndpoints
 
 /// <summary>Answer of the health routes.</summary>
 /// <param name="Status"><c>live</c>, <c>ready</c>, <c>started</c> or <c>mayStop</c>.</param>
-public sealed record HealthStatus(string Status);
+internal sealed record HealthStatus(string Status);

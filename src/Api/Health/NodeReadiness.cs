@@ -7,7 +7,7 @@ namespace GrainDb.Api.Health;
 /// <summary>
 /// Whether the nodes of this process are ready to serve. They are not from the beginning of a shutdown on.
 /// </summary>
-public sealed class NodeReadiness
+internal sealed class NodeReadiness
 {
     /// <summary>A node that does not answer within this time is not ready.</summary>
     public static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);

@@ -4,7 +4,7 @@ using System.ComponentModel.DataAnnotations;
 namespace GrainDb.Api.Keys;
 
 /// <summary>The body of <c>POST /v1/batch</c>.</summary>
-public sealed record BatchBody
+internal sealed record BatchBody
 {
     [Description(
         "At most 1000 operations, each with exactly one of put, get and delete. "
@@ -15,7 +15,7 @@ public sealed record BatchBody
 }
 
 /// <summary>One operation: exactly one member.</summary>
-public sealed record BatchOperation
+internal sealed record BatchOperation
 {
     public BatchPut? Put { get; init; }
 
@@ -25,7 +25,7 @@ public sealed record BatchOperation
 }
 
 /// <summary>Stores a value.</summary>
-public sealed record BatchPut : PutOperand
+internal sealed record BatchPut : PutOperand
 {
     [Description("A version, or * if the key must exist.")]
     public string? IfMatch { get; init; }
@@ -38,14 +38,14 @@ public sealed record BatchPut : PutOperand
 }
 
 /// <summary>Reads a value.</summary>
-public sealed record BatchGet : KeyOperand
+internal sealed record BatchGet : KeyOperand
 {
     [Description("A timestamp or an RFC 3339 time.")]
     public string? AsOf { get; init; }
 }
 
 /// <summary>Deletes a key.</summary>
-public sealed record BatchDelete : KeyOperand
+internal sealed record BatchDelete : KeyOperand
 {
     [Description("A version, or * if the key must exist.")]
     public string? IfMatch { get; init; }

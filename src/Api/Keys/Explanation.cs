@@ -6,14 +6,14 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Api.Keys;
 
 /// <summary>The replica that answered.</summary>
-public sealed record ServedByView(string Region, long Range, string Node, ReplicaRole Role)
+internal sealed record ServedByView(string Region, long Range, string Node, ReplicaRole Role)
 {
     internal static ServedByView? Of(ServedBy? servedBy) =>
         servedBy is null ? null : new(servedBy.Region, servedBy.Range.Value, servedBy.Node, servedBy.Role);
 }
 
 /// <summary>Explains how a read was served. Replaces the value.</summary>
-public sealed record ReadExplanation
+internal sealed record ReadExplanation
 {
     [Description("The requested consistency: linearizable, session, bounded or eventual.")]
     [ClosedSet(typeof(ReadLevel))]
@@ -68,10 +68,14 @@ public sealed record ReadExplanation
 /// <param name="Node">Its node.</param>
 /// <param name="Reply">ok, timeout or error.</param>
 /// <param name="Lsn">Last record of the range's log that it is known to store; null when not known.</param>
-public sealed record ReplicaVoteView(string Node, [property: ClosedSet(typeof(ReplicaReply))] string Reply, ulong? Lsn);
+internal sealed record ReplicaVoteView(
+    string Node,
+    [property: ClosedSet(typeof(ReplicaReply))] string Reply,
+    ulong? Lsn
+);
 
 /// <summary>Explains how a write was carried out.</summary>
-public sealed record WriteExplanation
+internal sealed record WriteExplanation
 {
     [Description("The requested consistency: quorum, all or regions.")]
     [ClosedSet(typeof(WriteLevel))]

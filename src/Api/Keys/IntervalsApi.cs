@@ -13,7 +13,7 @@ using Microsoft.AspNetCore.Routing;
 namespace GrainDb.Api.Keys;
 
 /// <summary>The keys that one request counted.</summary>
-public sealed record KeyCount(
+internal sealed record KeyCount(
     long Count,
     [property: Description("The snapshot of all requests of this count.")] string ReadTimestamp
 )
@@ -24,7 +24,7 @@ public sealed record KeyCount(
 }
 
 /// <summary>The keys that one request deleted.</summary>
-public sealed record DeletedKeys(long Deleted)
+internal sealed record DeletedKeys(long Deleted)
 {
     [Description("Send it as ?cursor= with the same query to delete more; absent at the end of the interval.")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -10,7 +10,7 @@ namespace GrainDb.Api.Keys;
 
 /// <summary>One page of a scan.</summary>
 [OmitsNulls]
-public sealed record ScanPage(
+internal sealed record ScanPage(
     IReadOnlyList<ScanRow> Items,
     [property: Description("Send it as ?cursor= with the same query for the next page; absent on the last page.")]
         string? Cursor,
@@ -22,7 +22,7 @@ public sealed record ScanPage(
 /// it has the value as value, json or value64. It has no version if the scanning transaction wrote it itself.
 /// </summary>
 [OmitsNulls]
-public sealed record ScanRow(
+internal sealed record ScanRow(
     string? Key,
     string? Key64,
     [property: Description("The value, if it is UTF-8.")] string? Value,
@@ -41,7 +41,7 @@ public sealed record ScanRow(
 
 /// <summary>The retained versions of a key, newest first.</summary>
 [OmitsNulls]
-public sealed record KeyHistory(IReadOnlyList<HistoryRow> Versions, string GcThreshold)
+internal sealed record KeyHistory(IReadOnlyList<HistoryRow> Versions, string GcThreshold)
 {
     [Description("Send it as ?cursor= for older versions; absent on the last page.")]
     public string? Cursor { get; init; }
@@ -49,7 +49,7 @@ public sealed record KeyHistory(IReadOnlyList<HistoryRow> Versions, string GcThr
 
 /// <summary>One version; without value and content type when it is a deletion.</summary>
 [OmitsNulls]
-public sealed record HistoryRow(
+internal sealed record HistoryRow(
     string Version,
     [property: Description("When it was committed, RFC 3339.")] string Time,
     bool Deleted,
@@ -69,7 +69,7 @@ public sealed record HistoryRow(
 
 /// <summary>The API key that wrote a version.</summary>
 [OmitsNulls]
-public sealed record VersionWriter(string Id)
+internal sealed record VersionWriter(string Id)
 {
     [Description("Absent if the key is revoked. A caller with scopes gets only its own name.")]
     public string? Name { get; init; }
@@ -78,14 +78,14 @@ public sealed record VersionWriter(string Id)
 /// <summary>
 /// The concurrent values of a key of an eventual keyspace, and the context for the write that replaces them.
 /// </summary>
-public sealed record Siblings(
+internal sealed record Siblings(
     [property: System.Text.Json.Serialization.JsonPropertyName("siblings")] IReadOnlyList<SiblingRow> Values,
     string Context
 );
 
 /// <summary>One of several concurrent values.</summary>
 [OmitsNulls]
-public sealed record SiblingRow(
+internal sealed record SiblingRow(
     string? Value,
     JsonElement? Json,
     string? Value64,
@@ -99,13 +99,13 @@ public sealed record SiblingRow(
 }
 
 /// <summary>One result per operation, in order.</summary>
-public sealed record BatchResults(IReadOnlyList<BatchResultRow> Results);
+internal sealed record BatchResults(IReadOnlyList<BatchResultRow> Results);
 
 /// <summary>
 /// The result of one operation: the status that a single request would have, and its version and value, or its error.
 /// </summary>
 [OmitsNulls(AlsoNull = nameof(CurrentVersion))]
-public sealed record BatchResultRow(
+internal sealed record BatchResultRow(
     int Status,
     string? Version,
     [property: Description(

@@ -5,7 +5,7 @@ using System.Text.Json;
 namespace GrainDb.Api.Keys;
 
 /// <summary>The key of an operation in a JSON body: exactly one of key and key64.</summary>
-public abstract record KeyOperand
+internal abstract record KeyOperand
 {
     [Required]
     public string? Keyspace { get; set; }
@@ -18,7 +18,7 @@ public abstract record KeyOperand
 }
 
 /// <summary>A value to store: exactly one of value, json and value64.</summary>
-public abstract record PutOperand : KeyOperand
+internal abstract record PutOperand : KeyOperand
 {
     [Description("The value as text, stored as UTF-8. Give exactly one of value, json and value64.")]
     public string? Value { get; set; }

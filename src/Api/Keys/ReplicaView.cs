@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Api.Keys;
 
 /// <summary>One replica of a range.</summary>
-public sealed record ReplicaView
+internal sealed record ReplicaView
 {
     public required string Node { get; init; }
 
@@ -51,7 +51,7 @@ public sealed record ReplicaView
 }
 
 /// <summary>The part of a replica's status that only eventual partitions have.</summary>
-public sealed record EventualReplicaView
+internal sealed record EventualReplicaView
 {
     [Description(
         "Whether it may lack writes that it acknowledged. "

@@ -10,7 +10,7 @@ namespace GrainDb.Api.Keyspaces;
 /// The configuration of a keyspace. <c>PATCH</c> accepts only replicationFactor, retention, defaultIsolation,
 /// regions, splitKeys and backups.
 /// </summary>
-public sealed record KeyspaceBody
+internal sealed record KeyspaceBody
 {
     internal const string Conflicts = "siblings lww crdt:counter crdt:orset crdt:lwwmap crdt:register";
 

@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Values;
 namespace GrainDb.Api.Keyspaces;
 
 /// <summary>One keyspace.</summary>
-public sealed record KeyspaceView(
+internal sealed record KeyspaceView(
     string Name,
     [property: ClosedSet(typeof(KeyspaceFamily))] string Family,
     [property: ClosedSet(typeof(KeyspacePartitioning))] string Partitioning,
@@ -74,4 +74,4 @@ public sealed record KeyspaceView(
 
 /// <summary>All keyspaces by name.</summary>
 /// <param name="Keyspaces">The keyspaces.</param>
-public sealed record KeyspaceList(IReadOnlyList<KeyspaceView> Keyspaces);
+internal sealed record KeyspaceList(IReadOnlyList<KeyspaceView> Keyspaces);

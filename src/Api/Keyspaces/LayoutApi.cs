@@ -20,7 +20,7 @@ namespace GrainDb.Api.Keyspaces;
 /// Whether ranges divide the XXH3 hashes of the keys (8 bytes, big-endian), and not the keys.
 /// </param>
 /// <param name="Ranges">In order. A key belongs to the last one that does not start above it.</param>
-public sealed record LayoutView(string Node, string Region, bool Hashed, IReadOnlyList<RangeStart> Ranges)
+internal sealed record LayoutView(string Node, string Region, bool Hashed, IReadOnlyList<RangeStart> Ranges)
 {
     [Description("Whether all replicas are in one region, also those that are coming or leaving.")]
     public bool OneRegion { get; init; }
@@ -30,7 +30,7 @@ public sealed record LayoutView(string Node, string Region, bool Hashed, IReadOn
 /// <param name="Id">The range.</param>
 /// <param name="Start64">Its first key, or the first 4 bytes of its first hash, as base64url.</param>
 /// <param name="Leads">Whether the node that answers leads it.</param>
-public sealed record RangeStart(long Id, string Start64, bool Leads);
+internal sealed record RangeStart(long Id, string Start64, bool Leads);
 
 /// <summary>Tells clients what they need to send a request to its leader. It asks no other node.</summary>
 internal sealed class LayoutApi(IKeyspaceDirectory directory)

@@ -11,7 +11,7 @@ namespace GrainDb.Api.Keyspaces;
 /// <param name="Bytes">The key.</param>
 [JsonConverter(typeof(SplitKeyConverter))]
 [Shapes(typeof(string), typeof(SplitKeyObject))]
-public sealed record SplitKey(byte[] Bytes);
+internal sealed record SplitKey(byte[] Bytes);
 
 internal sealed class SplitKeyConverter : JsonConverter<SplitKey>
 {

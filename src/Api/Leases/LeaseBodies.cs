@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 namespace GrainDb.Api.Leases;
 
 /// <summary>The body of <c>POST /v1/leases</c>.</summary>
-public sealed record LeaseBody
+internal sealed record LeaseBody
 {
     [Description("How long the lease lives after each renewal: 2s to 1h.")]
     [Required]
@@ -22,7 +22,7 @@ public sealed record LeaseBody
 }
 
 /// <summary>A lease that was granted or renewed.</summary>
-public sealed record LeaseView(
+internal sealed record LeaseView(
     [property: Description("Keep it secret: every writer who has it can use and end the lease.")] string Id,
     [property: Description("How long the lease lives after each renewal.")] string Ttl
 )
@@ -32,7 +32,7 @@ public sealed record LeaseView(
 }
 
 /// <summary>A lease with its keys.</summary>
-public sealed record LeaseDetails(
+internal sealed record LeaseDetails(
     string Id,
     [property: Description("How long the lease lives after each renewal.")] string Ttl,
     [property: Description("When it is overdue without another renewal, RFC 3339. An outage postpones its end.")]
@@ -41,7 +41,7 @@ public sealed record LeaseDetails(
 );
 
 /// <summary>A living lease, without its id.</summary>
-public sealed record ListedLeaseView(
+internal sealed record ListedLeaseView(
     [property: Description("Its name for operators. Reads of its keys show it too.")] string Digest,
     [property: Description("How long the lease lives after each renewal.")] string Ttl,
     [property: Description("When it is overdue without another renewal, RFC 3339. An outage postpones its end.")]
@@ -52,7 +52,7 @@ public sealed record ListedLeaseView(
 );
 
 /// <summary>A page of living leases.</summary>
-public sealed record LeaseList(
+internal sealed record LeaseList(
     IReadOnlyList<ListedLeaseView> Leases,
     [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor,
     [property: Description("Keyspaces of leases that did not answer. Their leases are missing.")]
@@ -62,7 +62,7 @@ public sealed record LeaseList(
 );
 
 /// <summary>A key that belongs to a lease.</summary>
-public sealed record LeaseKeyView(
+internal sealed record LeaseKeyView(
     string Keyspace,
     [property: Description("The key, if it is UTF-8.")] string? Key,
     [property: Description("The key as base64url, if it is not UTF-8.")] string? Key64

@@ -15,7 +15,7 @@ namespace GrainDb.Api.OpenApi;
 /// <param name="Outcome">Whether the request took effect, unless the problem document says otherwise.</param>
 /// <param name="Title">Title.</param>
 /// <param name="Explanation">What a caller should do.</param>
-public sealed record ProblemDescription(
+internal sealed record ProblemDescription(
     string Code,
     int Status,
     [property: ClosedSet(typeof(Outcome))] string Outcome,

@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Api.Orders;
 
 /// <summary>The body of <c>POST /v1/orders</c>.</summary>
-public sealed record OrderBody
+internal sealed record OrderBody
 {
     [Description(
         "Its id, 1 to 128 of A-Z a-z 0-9 . _ -; random by default. us:NAME is at home in region us. "
@@ -34,7 +34,7 @@ public sealed record OrderBody
 }
 
 /// <summary>One line of an order.</summary>
-public sealed record OrderLineBody
+internal sealed record OrderLineBody
 {
     [Description("The article, as in /v1/inventory/{sku}.")]
     [Required]
@@ -46,7 +46,7 @@ public sealed record OrderLineBody
 }
 
 /// <summary>How an order is paid.</summary>
-public sealed record OrderPaymentBody
+internal sealed record OrderPaymentBody
 {
     [Description("The account, as in /v1/payments/accounts/{id}.")]
     [Required]

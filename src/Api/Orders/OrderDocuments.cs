@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Api.Orders;
 
 /// <summary>An article.</summary>
-public sealed record ArticleView(
+internal sealed record ArticleView(
     string Sku,
     long Available,
     [property: Description("Price of one piece, with two decimal places.")] string Price
@@ -19,7 +19,7 @@ public sealed record ArticleView(
 }
 
 /// <summary>An account.</summary>
-public sealed record AccountView(
+internal sealed record AccountView(
     string Id,
     [property: Description("Its balance, with two decimal places.")] string Balance
 )
@@ -28,7 +28,7 @@ public sealed record AccountView(
 }
 
 /// <summary>A shipment.</summary>
-public sealed record ShipmentView(
+internal sealed record ShipmentView(
     string OrderId,
     [property: Description("created or cancelled.")] [property: ClosedSet("created cancelled")] string Status
 )
@@ -37,7 +37,7 @@ public sealed record ShipmentView(
 }
 
 /// <summary>An order in a list.</summary>
-public sealed record OrderItem(
+internal sealed record OrderItem(
     string Id,
     [property: Description(OrderStatus.Description), ClosedSet(OrderStatus.Words)] string Status,
     [property:
@@ -66,7 +66,7 @@ public sealed record OrderItem(
 }
 
 /// <summary>A page of orders.</summary>
-public sealed record OrderPage(
+internal sealed record OrderPage(
     IReadOnlyList<OrderItem> Items,
     [property:
         Description("Send it as ?cursor= for the next page; absent on the last page."),
@@ -76,7 +76,7 @@ public sealed record OrderPage(
 );
 
 /// <summary>An order.</summary>
-public sealed record OrderView(
+internal sealed record OrderView(
     string Id,
     [property: Description(OrderStatus.Description), ClosedSet(OrderStatus.Words)] string Status,
     [property:

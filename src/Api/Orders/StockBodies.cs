@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Orders;
 namespace GrainDb.Api.Orders;
 
 /// <summary>The body of <c>PUT /v1/inventory/{sku}</c>.</summary>
-public sealed record ArticleBody
+internal sealed record ArticleBody
 {
     [Description("Pieces in stock, 0 to 1000000000000.")]
     [Required]
@@ -32,7 +32,7 @@ public sealed record ArticleBody
 }
 
 /// <summary>The body of <c>PUT /v1/payments/accounts/{id}</c>.</summary>
-public sealed record AccountBody
+internal sealed record AccountBody
 {
     [Description("The balance: a decimal number with at most two decimal places, as a string or a number.")]
     [Shapes(typeof(string), typeof(double))]

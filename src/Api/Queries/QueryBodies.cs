@@ -7,7 +7,7 @@ using GrainDb.Api.Requests;
 namespace GrainDb.Api.Queries;
 
 /// <summary>The body of <c>POST /v1/query/{keyspace}</c>.</summary>
-public sealed record QueryBody
+internal sealed record QueryBody
 {
     [Description("Only keys that begin with this text.")]
     public string? Prefix { get; init; }
@@ -51,7 +51,7 @@ public sealed record QueryBody
 }
 
 /// <summary>The definition of an index.</summary>
-public sealed record IndexBody
+internal sealed record IndexBody
 {
     [Description("Only keys that begin with this text.")]
     public string? Prefix { get; init; }
@@ -68,7 +68,7 @@ public sealed record IndexBody
 
 /// <summary>An index with its state.</summary>
 [OmitsNulls]
-public sealed record IndexView(
+internal sealed record IndexView(
     string Name,
     [property: Description("The prefix, if it is UTF-8.")] string? Prefix,
     [property: Description("The prefix as base64url, if it is not UTF-8.")] string? Prefix64,
@@ -87,7 +87,7 @@ public sealed record IndexView(
 }
 
 /// <summary>The indexes of a keyspace, by name.</summary>
-public sealed record IndexList(IReadOnlyList<IndexView> Indexes);
+internal sealed record IndexList(IReadOnlyList<IndexView> Indexes);
 
 /// <summary>Reads and writes the bodies of queries, as strictly as <see cref="JsonBody"/> says.</summary>
 [JsonSourceGenerationOptions(

@@ -9,7 +9,7 @@ namespace GrainDb.Api.Queries;
 
 /// <summary>A place in the values.</summary>
 [OmitsNulls]
-public sealed record QueryField(
+internal sealed record QueryField(
     [property: Description("$, then up to 16 of .name, [\"any name\"] and [n], and at most one [*].")] string Path,
     [property: Description("How the value is read."), ClosedSet(QueryField.Readings)] string? As,
     [property: Description("A scalar that stands for a missing value; null by default.")] JsonElement? Default
@@ -22,7 +22,7 @@ public sealed record QueryField(
 
 /// <summary>Finds the value as a deserializer does. A member of null is null, whatever its default.</summary>
 [OmitsNulls]
-public sealed record QueryRead(
+internal sealed record QueryRead(
     [property: Description("The names behind dots ignore case.")] bool? IgnoreCase,
     [property: Description("A $ref stands for the object with that $id.")] bool? Refs,
     [property: Description("For each step but [*]: the value if its owner lacks it.")]
@@ -33,7 +33,7 @@ public sealed record QueryRead(
 
 /// <summary>A field without [*], and a direction. Ties follow the key.</summary>
 [OmitsNulls]
-public sealed record QueryOrder(
+internal sealed record QueryOrder(
     string Path,
     [property: ClosedSet(QueryField.Readings)] string? As,
     JsonElement? Default,
@@ -48,7 +48,7 @@ public sealed record QueryOrder(
 
 /// <summary>Exactly one of and, or and not; or a field with operators, which must all hold.</summary>
 [OmitsNulls]
-public sealed record QueryCondition(
+internal sealed record QueryCondition(
     [property: Shapes(typeof(QueryCondition[]))] JsonElement? And,
     [property: Shapes(typeof(QueryCondition[]))] JsonElement? Or,
     [property: Shapes(typeof(QueryCondition))] JsonElement? Not,
@@ -77,7 +77,7 @@ public sealed record QueryCondition(
 
 /// <summary>One page of a query. It can be empty and have a cursor.</summary>
 [OmitsNulls]
-public sealed record QueryPage(
+internal sealed record QueryPage(
     [property: Description("Absent with count.")] IReadOnlyList<ScanRow>? Items,
     [property: Description("With count: the matches of this page. Add the pages.")] long? Count,
     [property: Description("The snapshot of all pages.")] string ReadTimestamp,
@@ -101,7 +101,7 @@ public sealed record QueryPage(
 
 /// <summary>The matches of a page that have one value.</summary>
 [OmitsNulls]
-public sealed record QueryPageGroup(
+internal sealed record QueryPageGroup(
     [property: Description("A scalar, or {} for all arrays and objects.")] JsonElement Value,
     long Count,
     decimal? Sum,

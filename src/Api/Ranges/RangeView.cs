@@ -12,14 +12,14 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Api.Ranges;
 
 /// <summary>A voter.</summary>
-public sealed record VoterView(string Node, Guid Id)
+internal sealed record VoterView(string Node, Guid Id)
 {
     internal static IReadOnlyList<VoterView> Of(ReplicaDescriptor[] replicas) =>
         [.. replicas.Select(replica => new VoterView(replica.Node, replica.Id))];
 }
 
 /// <summary>The voters of a range's log.</summary>
-public sealed record ConfigurationView
+internal sealed record ConfigurationView
 {
     [Description(
         "Whether the set of voters is changing. A commit then needs a majority of voters and a majority of outgoing."
@@ -49,7 +49,7 @@ public sealed record ConfigurationView
 /// <param name="Anchor">The range that decides it.</param>
 /// <param name="AnchorRegion">The home of that range.</param>
 /// <param name="AnchorReachable">False if the anchor needs a region of which no node answers.</param>
-public sealed record UndecidedView(string Id, long AgeMs, long Anchor, string? AnchorRegion, bool AnchorReachable)
+internal sealed record UndecidedView(string Id, long AgeMs, long Anchor, string? AnchorRegion, bool AnchorReachable)
 {
     internal static UndecidedView Of(UndecidedTransaction transaction) =>
         new(
@@ -62,7 +62,7 @@ public sealed record UndecidedView(string Id, long AgeMs, long Anchor, string? A
 }
 
 /// <summary>One range.</summary>
-public sealed record RangeView
+internal sealed record RangeView
 {
     public required long Id { get; init; }
 
@@ -190,7 +190,7 @@ public sealed record RangeView
 
 /// <summary>Ranges by id.</summary>
 /// <param name="Ranges">The ranges.</param>
-public sealed record RangeList(IReadOnlyList<RangeView> Ranges)
+internal sealed record RangeList(IReadOnlyList<RangeView> Ranges)
 {
     [Description(
         "Keyspaces of these ranges that ask for fewer than three replicas, though there are three nodes. "

@@ -15,10 +15,10 @@ namespace GrainDb.Api.Ranges;
 
 /// <summary>The checkpoint of a range is written.</summary>
 /// <param name="Range">The range.</param>
-public sealed record RangeCheckpointed(long Range);
+internal sealed record RangeCheckpointed(long Range);
 
 /// <summary>The body of <c>POST /v1/ranges/{id}/transfer-leader</c>.</summary>
-public sealed record TransferLeaderBody
+internal sealed record TransferLeaderBody
 {
     [Description("The node that should lead: a live node with a replica of the range.")]
     [Required]
@@ -39,10 +39,10 @@ public sealed record TransferLeaderBody
 /// <param name="State"><c>running</c>; <c>GET /v1/ranges/{id}</c> shows the current leader.</param>
 /// <param name="Range">The range.</param>
 /// <param name="Node">The next leader.</param>
-public sealed record LeaderTransfer(string Kind, string State, long Range, string Node);
+internal sealed record LeaderTransfer(string Kind, string State, long Range, string Node);
 
 /// <summary>The body of <c>POST /v1/ranges/{id}/split</c>.</summary>
-public sealed record SplitBody
+internal sealed record SplitBody
 {
     [Description("The key with which the new range begins. Without a key the range is split in the middle.")]
     public string? At { get; init; }
@@ -57,13 +57,13 @@ public sealed record SplitBody
 /// <param name="State">Always <c>done</c>: the answer waits for the split.</param>
 /// <param name="Range">The range, which keeps the lower part.</param>
 /// <param name="NewRange">The new range, with the upper part.</param>
-public sealed record RangeSplitView(string Id, OperationKind Kind, OperationState State, long Range, long NewRange);
+internal sealed record RangeSplitView(string Id, OperationKind Kind, OperationState State, long Range, long NewRange);
 
 /// <summary>A scheduled comparison of an eventual partition's replicas.</summary>
 /// <param name="Kind">Always <c>repair</c>.</param>
 /// <param name="State"><c>running</c>; <c>GET /v1/ranges/{id}</c> shows when the replicas last agreed.</param>
 /// <param name="Range">The partition.</param>
-public sealed record RangeRepair(string Kind, string State, long Range);
+internal sealed record RangeRepair(string Kind, string State, long Range);
 
 /// <summary>Shows ranges, writes their checkpoints, moves their leaders, and repairs eventual partitions.</summary>
 internal sealed class RangesApi(IClusterView cluster, IEventualStore eventual, ApiOptions options)

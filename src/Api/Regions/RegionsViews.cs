@@ -6,10 +6,10 @@ namespace GrainDb.Api.Regions;
 
 /// <summary>The regions of the database.</summary>
 /// <param name="Regions">The regions.</param>
-public sealed record RegionList(IReadOnlyList<RegionStatusView> Regions);
+internal sealed record RegionList(IReadOnlyList<RegionStatusView> Regions);
 
 /// <summary>One region, as the node that answers sees it.</summary>
-public sealed record RegionStatusView
+internal sealed record RegionStatusView
 {
     public required string Name { get; init; }
 
@@ -49,7 +49,7 @@ public sealed record RegionStatusView
 }
 
 /// <summary>How far the readers of one region are behind one home.</summary>
-public sealed record ReaderLagView
+internal sealed record ReaderLagView
 {
     [Description("The home.")]
     public required string From { get; init; }

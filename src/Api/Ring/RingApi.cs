@@ -15,7 +15,7 @@ namespace GrainDb.Api.Ring;
 
 /// <summary>All nodes by name.</summary>
 /// <param name="Nodes">The nodes.</param>
-public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
+internal sealed record NodeList(IReadOnlyList<NodeView> Nodes)
 {
     /// <summary>The lag from which the alert for an index counts too.</summary>
     private const long LateIndexMs = 5_000;

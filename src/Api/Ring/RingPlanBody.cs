@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Api.Ring;
 
 /// <summary>The body of <c>POST /v1/ring/plan</c>: changes in any combination.</summary>
-public sealed record RingPlanBody
+internal sealed record RingPlanBody
 {
     [Description("Nodes to add.")]
     public List<PlannedNodeBody?>? Add { get; init; }
@@ -83,7 +83,7 @@ public sealed record RingPlanBody
 }
 
 /// <summary>A node to add.</summary>
-public sealed record PlannedNodeBody
+internal sealed record PlannedNodeBody
 {
     [Required]
     public string? Name { get; init; }

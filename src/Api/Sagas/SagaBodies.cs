@@ -6,7 +6,7 @@ using GrainDb.Api.Requests;
 namespace GrainDb.Api.Sagas;
 
 /// <summary>The body of <c>POST /v1/sagas</c>.</summary>
-public sealed record SagaStartBody
+internal sealed record SagaStartBody
 {
     [Description(
         "1 to 128 of A-Z a-z 0-9 . _ -, unique among the stored sagas. us:NAME is at home in region us. "
@@ -32,7 +32,7 @@ public sealed record SagaStartBody
 }
 
 /// <summary>The body of a command on a saga or step.</summary>
-public sealed record SagaActionBody
+internal sealed record SagaActionBody
 {
     [Description("Why you do this, at most 1000 characters. The saga's history keeps it.")]
     public string? Reason { get; init; }
@@ -59,7 +59,7 @@ internal sealed record SagaReasonBody(
 // Only for the OpenAPI document. The saga store parses definitions, so that it can list all errors of one.
 
 /// <summary>A definition of a saga: steps forward, compensations backward.</summary>
-public sealed record SagaDefinitionBody
+internal sealed record SagaDefinitionBody
 {
     [Description("1 to 50, in order: compensatable ones, then at most one pivot, then retriable ones.")]
     [Required]
@@ -73,7 +73,7 @@ public sealed record SagaDefinitionBody
 }
 
 /// <summary>One step.</summary>
-public sealed record SagaStepBody
+internal sealed record SagaStepBody
 {
     [Description("Unique in the definition.")]
     [Required]
@@ -115,7 +115,7 @@ public sealed record SagaStepBody
 }
 
 /// <summary>How a saga retries a step: with exponential pauses and full jitter.</summary>
-public sealed record SagaRetryBody
+internal sealed record SagaRetryBody
 {
     [Description("Longest first pause; 200ms by default. Each pause is random, up to its limit.")]
     public string? FirstPause { get; init; }

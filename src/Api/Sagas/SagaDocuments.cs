@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Api.Sagas;
 
 /// <summary>A saga in a list.</summary>
-public sealed record SagaRowDocument(
+internal sealed record SagaRowDocument(
     string Id,
     string Definition,
     int Version,
@@ -43,7 +43,7 @@ public sealed record SagaRowDocument(
 }
 
 /// <summary>A page of sagas.</summary>
-public sealed record SagaPageDocument(
+internal sealed record SagaPageDocument(
     IReadOnlyList<SagaRowDocument> Items,
     [property: Description(
         "Send it as ?cursor= for the next page; absent on the last page. "
@@ -54,7 +54,7 @@ public sealed record SagaPageDocument(
 );
 
 /// <summary>A saga.</summary>
-public sealed record SagaDocument(
+internal sealed record SagaDocument(
     string Id,
     string Definition,
     int Version,
@@ -113,7 +113,7 @@ public sealed record SagaDocument(
 }
 
 /// <summary>One step of a saga.</summary>
-public sealed record SagaStepDocument(
+internal sealed record SagaStepDocument(
     string Name,
     [property: Description("compensatable, pivot or retriable.")]
     [property: ClosedSet(SagaWords.StepKinds)]
@@ -154,7 +154,7 @@ public sealed record SagaStepDocument(
 }
 
 /// <summary>Events of a saga's history, in order.</summary>
-public sealed record SagaHistoryDocument(
+internal sealed record SagaHistoryDocument(
     [property: Description("Each with sequence, event, at, and further members by its name.")]
         IReadOnlyList<SagaEventDocument> Events,
     [property: Description("Send it as ?from= for the events that follow.")] int Next,
@@ -163,7 +163,7 @@ public sealed record SagaHistoryDocument(
 
 /// <summary>One event of a saga, with further members by its name.</summary>
 [OmitsNulls]
-public sealed record SagaEventDocument(
+internal sealed record SagaEventDocument(
     [property: Description("0, 1, ….")] int Sequence,
     [property: Description(
         "started, stepScheduled, attemptFailed, stepCompleted, stepRejected, undoScheduled, undoCompleted, "
@@ -237,7 +237,7 @@ public sealed record SagaEventDocument(
 
 /// <summary>A stored definition with all defaults, and its name, version and hash.</summary>
 [OmitsNulls]
-public sealed record SagaDefinitionDocument(
+internal sealed record SagaDefinitionDocument(
     string Name,
     int Version,
     [property: Description("SHA-256 in hex. Definitions with the same hash do the same.")] string Hash,
@@ -247,7 +247,7 @@ public sealed record SagaDefinitionDocument(
 
 /// <summary>A page of definitions, by name and version.</summary>
 [OmitsNulls]
-public sealed record SagaDefinitionPageDocument(
+internal sealed record SagaDefinitionPageDocument(
     IReadOnlyList<SagaDefinitionDocument> Items,
     [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor
 );

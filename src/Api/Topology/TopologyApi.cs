@@ -10,11 +10,11 @@ namespace GrainDb.Api.Topology;
 
 /// <summary>Operations, the newest first.</summary>
 /// <param name="Operations">The operations.</param>
-public sealed record OperationList(IReadOnlyList<OperationView> Operations);
+internal sealed record OperationList(IReadOnlyList<OperationView> Operations);
 
 /// <summary>Whether ranges are spread by weight by themselves.</summary>
 /// <param name="Enabled">Whether they are.</param>
-public sealed record BalancerView(bool Enabled);
+internal sealed record BalancerView(bool Enabled);
 
 /// <summary>Weights, drains and removals of nodes, and the operations that they begin.</summary>
 internal sealed class TopologyApi(IClusterTopology topology, ApiOptions options)

@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 namespace GrainDb.Api.Topology;
 
 /// <summary>The body of <c>PATCH /v1/nodes/{name}</c>.</summary>
-public sealed record NodeBody
+internal sealed record NodeBody
 {
     [Description("Relative capacity, above 0 and at most 1000. Ranges and leaders follow it.")]
     [Required]
@@ -13,7 +13,7 @@ public sealed record NodeBody
 }
 
 /// <summary>The body of <c>PATCH /v1/admin/balancer</c>.</summary>
-public sealed record BalancerBody
+internal sealed record BalancerBody
 {
     [Description("Whether ranges are spread by weight by themselves. Drains and repairs always are.")]
     [Required]

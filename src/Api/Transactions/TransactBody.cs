@@ -9,7 +9,7 @@ namespace GrainDb.Api.Transactions;
 // These records have setters: for `init` the generated JSON code boxes all members into an array of arguments.
 
 /// <summary>The body of <c>POST /v1/transact</c>.</summary>
-public sealed record TransactBody
+internal sealed record TransactBody
 {
     [Description(
         "snapshot or serializable; by default the strictest defaultIsolation of the transaction's keyspaces. "
@@ -38,7 +38,7 @@ public sealed record TransactBody
 }
 
 /// <summary>A check: exactly one of version, exists, value, json, value64, atLeast, atMost.</summary>
-public sealed record TransactCheckBody : KeyOperand
+internal sealed record TransactCheckBody : KeyOperand
 {
     [Description("The key must exist with this version.")]
     public string? Version { get; set; }
@@ -66,7 +66,7 @@ public sealed record TransactCheckBody : KeyOperand
 }
 
 /// <summary>A read: of a key, or of the first keys with a prefix.</summary>
-public sealed record TransactReadBody : KeyOperand
+internal sealed record TransactReadBody : KeyOperand
 {
     [Description("Read the keys that begin with this text, in the keyspace's order. Replaces key. Empty: all keys.")]
     public string? Prefix { get; set; }
@@ -79,7 +79,7 @@ public sealed record TransactReadBody : KeyOperand
 }
 
 /// <summary>A write: exactly one member.</summary>
-public sealed record TransactWriteBody
+internal sealed record TransactWriteBody
 {
     public TransactPut? Put { get; set; }
 
@@ -89,20 +89,20 @@ public sealed record TransactWriteBody
 }
 
 /// <summary>Stores a value.</summary>
-public sealed record TransactPut : PutOperand
+internal sealed record TransactPut : PutOperand
 {
     [Description(LeasedPuts.Text)]
     public string? Lease { get; set; }
 }
 
 /// <summary>Deletes a key; succeeds also when it is absent.</summary>
-public sealed record TransactDelete : KeyOperand;
+internal sealed record TransactDelete : KeyOperand;
 
 /// <summary>
 /// Adds to a 64-bit integer, which is stored as UTF-8 decimal text. An absent key counts as 0. Media type and expiry do
 /// not change.
 /// </summary>
-public sealed record TransactIncrement : KeyOperand
+internal sealed record TransactIncrement : KeyOperand
 {
     [Description("The amount to add; 1 by default, can be negative.")]
     public long? By { get; set; }

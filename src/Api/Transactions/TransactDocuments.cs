@@ -9,7 +9,7 @@ namespace GrainDb.Api.Transactions;
 
 /// <summary>The answer of a one-request transaction.</summary>
 [OmitsNulls]
-public sealed record TransactResults(
+internal sealed record TransactResults(
     bool Committed,
     [property: Description(
         "If committed: the version of every key written; without writes, the snapshot that was read. Otherwise absent."
@@ -27,7 +27,7 @@ public sealed record TransactResults(
 
 /// <summary>A check that did not hold.</summary>
 [OmitsNulls]
-public sealed record FailedCheck(
+internal sealed record FailedCheck(
     [property: Description("Its place among the checks, from 0.")] int Index,
     string Keyspace,
     string? Key,
@@ -51,7 +51,7 @@ public sealed record FailedCheck(
 /// its value. A read of a prefix has items. A write has version, and an increment also its new value.
 /// </summary>
 [OmitsNulls]
-public sealed record TransactResultRow(
+internal sealed record TransactResultRow(
     bool? Found,
     string? Version,
     string? ContentType,

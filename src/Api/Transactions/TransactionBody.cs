@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Api.Transactions;
 
 /// <summary>The body of <c>POST /v1/txn</c>.</summary>
-public sealed record TransactionBody
+internal sealed record TransactionBody
 {
     [Description(
         "snapshot or serializable; by default the strictest defaultIsolation of the transaction's keyspaces, "
@@ -47,7 +47,7 @@ public sealed record TransactionBody
 }
 
 /// <summary>A key to queue for. One that the caller cannot write is ignored.</summary>
-public sealed record TransactionClaim : KeyOperand
+internal sealed record TransactionClaim : KeyOperand
 {
     [Description(
         "Whether the transaction only reads the key, so that it need not wait for other readers. "
@@ -57,7 +57,7 @@ public sealed record TransactionClaim : KeyOperand
 }
 
 /// <summary>The body of <c>POST /v1/txn/{id}/commit</c>.</summary>
-public sealed record CommitBody
+internal sealed record CommitBody
 {
     [Description(
         "Last puts and deletes of distinct keys, without leases, if the begin has answered takesWrites. "
@@ -67,4 +67,4 @@ public sealed record CommitBody
 }
 
 /// <summary>The body of routes that need none: an empty object, or nothing.</summary>
-public sealed record EmptyBody;
+internal sealed record EmptyBody;

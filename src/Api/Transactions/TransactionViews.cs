@@ -9,7 +9,7 @@ namespace GrainDb.Api.Transactions;
 /// <param name="Id">Its id, 32 hex digits.</param>
 /// <param name="ReadTimestamp">Its snapshot.</param>
 /// <param name="ExpiresAt">When the node rolls it back if it has not ended, RFC 3339.</param>
-public sealed record OpenTransaction(
+internal sealed record OpenTransaction(
     string Id,
     [property: Description("Its snapshot, which can still move up until the first read is answered.")]
         string ReadTimestamp,
@@ -37,7 +37,7 @@ public sealed record OpenTransaction(
 }
 
 /// <summary>The value of a claimed key in the transaction's snapshot.</summary>
-public sealed record ClaimedValue(
+internal sealed record ClaimedValue(
     [property: Description("The key's place in claim, from 0.")] int Index,
     string Version,
     string ContentType,
@@ -49,7 +49,7 @@ public sealed record ClaimedValue(
 /// <param name="Status">Its status.</param>
 /// <param name="CommitTimestamp">Its commit timestamp.</param>
 /// <param name="Reason">Why it is aborted or unknown.</param>
-public sealed record TransactionState(
+internal sealed record TransactionState(
     string Id,
     [property: Description("active, preparing, committed, aborted or unknown. After unknown, ask again later.")]
     [property: ClosedSet(typeof(TransactionStatus))]
@@ -88,7 +88,7 @@ public sealed record TransactionState(
 
 /// <summary>A committed transaction.</summary>
 /// <param name="CommitTimestamp">The version of every key written; without writes, the transaction's snapshot.</param>
-public sealed record CommittedTransaction(
+internal sealed record CommittedTransaction(
     [property: Description("The version of every key written; without writes, the transaction's snapshot.")]
         string CommitTimestamp
 );

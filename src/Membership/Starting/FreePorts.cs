@@ -7,7 +7,7 @@ namespace GrainDb.Membership.Starting;
 /// Finds free ports, because Orleans needs to know its port before it binds it. If another process takes the port in
 /// between, the start fails with the usual message for a port in use.
 /// </summary>
-public static class FreePorts
+internal static class FreePorts
 {
     public static int[] Take(IPAddress address, int count)
     {

@@ -6,7 +6,7 @@ namespace GrainDb.Membership.Starting;
 /// <summary>This host, as other nodes reach it.</summary>
 /// <param name="Name">A host name, or the address as text.</param>
 /// <param name="Address">The address to bind. Orleans knows silos by addresses only.</param>
-public sealed record OwnHost(string Name, IPAddress Address)
+internal sealed record OwnHost(string Name, IPAddress Address)
 {
     /// <summary>Of several addresses of a name it takes one off loopback, and IPv4 before IPv6.</summary>
     /// <exception cref="FormatException">The text stands for no single host.</exception>

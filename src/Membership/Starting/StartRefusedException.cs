@@ -5,7 +5,7 @@ namespace GrainDb.Membership.Starting;
 /// ends with its exit code for a refusal. The message is the only line that the operator sees, so it names the setting,
 /// its value and its bound.
 /// </summary>
-public sealed class StartRefusedException : Exception
+internal sealed class StartRefusedException : Exception
 {
     public StartRefusedException(string message)
         : base(message) { }

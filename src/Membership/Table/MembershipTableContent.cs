@@ -9,7 +9,7 @@ namespace GrainDb.Membership.Table;
 /// <param name="LastETag">The last ETag. ETags are numbers that grow and are never reused.</param>
 /// <param name="ETag">ETag of the version.</param>
 /// <param name="Silos">One row per silo.</param>
-public sealed record MembershipTableContent(
+internal sealed record MembershipTableContent(
     int Format,
     string ClusterId,
     int Version,
@@ -37,7 +37,7 @@ public sealed record MembershipTableContent(
     }
 }
 
-public sealed record MembershipRow
+internal sealed record MembershipRow
 {
     /// <summary><c>address:port@generation</c>.</summary>
     public required string Silo { get; init; }
@@ -60,7 +60,7 @@ public sealed record MembershipRow
 }
 
 /// <summary>One vote that a silo is dead.</summary>
-public sealed record MembershipSuspicion(string By, DateTime Time);
+internal sealed record MembershipSuspicion(string By, DateTime Time);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,

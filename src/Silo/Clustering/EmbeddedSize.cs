@@ -9,7 +9,7 @@ namespace GrainDb.Silo.Clustering;
 
 /// <summary>How many nodes the embedded cluster of a data directory has: <c>embedded.json</c>.</summary>
 /// <param name="Nodes">Its nodes are <c>node1</c> to <c>nodeN</c>.</param>
-public sealed record EmbeddedSize(int Nodes)
+internal sealed record EmbeddedSize(int Nodes)
 {
     /// <summary>
     /// Ranges of the system have three replicas as soon as there are three nodes, and then need as many.

@@ -8,7 +8,7 @@ namespace GrainDb.Silo.Clustering;
 /// by <c>flock</c> on Unix if a file is opened with <see cref="FileShare.None"/>, and by a share mode on Windows. The
 /// lock belongs to the open file, so it also works within one process.
 /// </summary>
-public sealed class FileLock : IDisposable
+internal sealed class FileLock : IDisposable
 {
     private const int LinuxWouldBlock = 11;
     private const int DarwinWouldBlock = 35;

@@ -3,7 +3,7 @@ using Orleans.Configuration;
 
 namespace GrainDb.Silo.Clustering;
 
-public static class FileMembershipExtensions
+internal static class FileMembershipExtensions
 {
     /// <summary>
     /// Uses a membership table in <paramref name="directory"/>, which the processes of this host share.

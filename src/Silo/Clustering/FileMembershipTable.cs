@@ -19,7 +19,7 @@ namespace GrainDb.Silo.Clustering;
 /// <see cref="LockTimeout"/>, and Orleans retries them.
 /// </para>
 /// </summary>
-public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
+internal sealed partial class FileMembershipTable : IMembershipTable, IDisposable
 {
     /// <summary>How long a change waits for the lock. Usually it is free within a few milliseconds.</summary>
     public static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(10);

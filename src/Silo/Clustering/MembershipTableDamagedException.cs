@@ -1,4 +1,4 @@
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>The table's file is missing or damaged. The membership cannot change until an operator acts.</summary>
-public sealed class MembershipTableDamagedException(string message, Exception? cause) : IOException(message, cause);
+internal sealed class MembershipTableDamagedException(string message, Exception? cause) : IOException(message, cause);

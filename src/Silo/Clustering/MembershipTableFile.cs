@@ -17,7 +17,7 @@ namespace GrainDb.Silo.Clustering;
 /// .NET does not report a failed flush. That does no harm: after a crash of the machine no process is left that the
 /// table could describe.
 /// </remarks>
-public sealed class MembershipTableFile(string path)
+internal sealed class MembershipTableFile(string path)
 {
     /// <summary>Enough for a table of 10 000 rows.</summary>
     private const int MaxBytes = 16 * 1024 * 1024;

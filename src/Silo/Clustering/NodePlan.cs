@@ -15,7 +15,7 @@ namespace GrainDb.Silo.Clustering;
 /// <param name="GatewayPort">Port for Orleans clients; 0 for none.</param>
 /// <param name="ClusterId">The cluster.</param>
 /// <param name="Membership">The membership table.</param>
-public sealed record NodePlan(
+internal sealed record NodePlan(
     NodeOptions Node,
     IPAddress Address,
     int SiloPort,

@@ -10,7 +10,7 @@ using Orleans.Runtime.MembershipService.SiloMetadata;
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>Configures a silo's endpoints, membership, failure detection and grain directory.</summary>
-public static class SiloClustering
+internal static class SiloClustering
 {
     /// <summary>
     /// Places of grains that a node remembers: several for each range and open transaction. Orleans' default of a

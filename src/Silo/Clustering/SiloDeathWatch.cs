@@ -4,7 +4,7 @@ namespace GrainDb.Silo.Clustering;
 /// Checks every <see cref="Interval"/> whether the process of a member has ended, and makes Orleans refresh the
 /// membership. Without it Orleans notices a killed process only seconds later, by failed probes or its next refresh.
 /// </summary>
-public sealed partial class SiloDeathWatch(
+internal sealed partial class SiloDeathWatch(
     SiloLiveness liveness,
     ILocalSiloDetails self,
     IClusterMembershipService membership,

@@ -9,7 +9,7 @@ namespace GrainDb.Silo.Clustering;
 /// It may be stopped or cut off, which Orleans' probes find out. The address contains a generation, so each file has
 /// only one owner.
 /// </summary>
-public sealed class SiloLiveness(string directory)
+internal sealed class SiloLiveness(string directory)
 {
     private const string Suffix = ".alive";
 

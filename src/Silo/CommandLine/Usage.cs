@@ -5,7 +5,7 @@ using GrainDb.Silo.Configuration;
 namespace GrainDb.Silo.CommandLine;
 
 /// <summary>The output of <c>--help</c> and <c>--version</c>.</summary>
-public static class Usage
+internal static class Usage
 {
     /// <summary>Column in which the text of an option begins.</summary>
     private const int HelpColumn = 26;

@@ -9,7 +9,7 @@ using GrainDb.Silo.Exit;
 namespace GrainDb.Silo.CommandLine;
 
 /// <summary>Runs <c>wal inspect</c>, <c>wal verify</c> and <c>wal replay</c>, which work offline.</summary>
-public static class WalTool
+internal static class WalTool
 {
     public static int Inspect(string directory, TextWriter output)
     {

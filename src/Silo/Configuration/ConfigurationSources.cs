@@ -9,7 +9,7 @@ namespace GrainDb.Silo.Configuration;
 /// Loads the configuration from <c>./appsettings.json</c>, <c>--config FILE</c> and the environment. Later sources win,
 /// and the command line wins over all.
 /// </summary>
-public static class ConfigurationSources
+internal static class ConfigurationSources
 {
     /// <param name="file">The file of <c>--config</c>.</param>
     /// <param name="errors">Receives warnings.</param>

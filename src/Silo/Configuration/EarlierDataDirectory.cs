@@ -7,7 +7,7 @@ namespace GrainDb.Silo.Configuration;
 /// Finds a database in the place of earlier versions. There <c>dotnet run --project src/Silo</c> ran in the project's
 /// directory, so the default data directory was <c>src/Silo/data</c>. Now it is <c>data</c> in the current directory.
 /// </summary>
-public static class EarlierDataDirectory
+internal static class EarlierDataDirectory
 {
     private const string Chosen = "data";
     private static readonly string Earlier = Path.Combine("src", "Silo", "data");

@@ -6,7 +6,7 @@ namespace GrainDb.Silo.Configuration;
 /// <param name="Host">The host in the setting, without brackets: <c>localhost</c> or an address.</param>
 /// <param name="Address">The address to bind; null for <c>localhost</c>, which binds both loopback addresses.</param>
 /// <param name="Port">Port, above 0.</param>
-public sealed record HttpBinding(string Host, IPAddress? Address, int Port)
+internal sealed record HttpBinding(string Host, IPAddress? Address, int Port)
 {
     public string Scheme { get; init; } = Uri.UriSchemeHttp;
 

@@ -1,7 +1,7 @@
 namespace GrainDb.Silo.Configuration;
 
 /// <summary>The membership table that the nodes share.</summary>
-public abstract record MembershipChoice
+internal abstract record MembershipChoice
 {
     private MembershipChoice() { }
 

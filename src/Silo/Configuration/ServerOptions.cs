@@ -7,7 +7,7 @@ namespace GrainDb.Silo.Configuration;
 
 /// <summary>The checked settings of the server.</summary>
 /// <param name="Values">The values by setting.</param>
-public abstract record ServerOptions(SettingValues Values)
+internal abstract record ServerOptions(SettingValues Values)
 {
     /// <summary>Data directory, absolute. A node uses the directory of its name in it.</summary>
     public string DataDirectory => Values.Get(Settings.Data);
@@ -97,7 +97,7 @@ public abstract record ServerOptions(SettingValues Values)
 }
 
 /// <summary>An embedded cluster: all nodes run in this process.</summary>
-public sealed record EmbeddedOptions(SettingValues Values) : ServerOptions(Values)
+internal sealed record EmbeddedOptions(SettingValues Values) : ServerOptions(Values)
 {
     public int Nodes => Values.Get(Settings.Nodes);
 
@@ -114,7 +114,7 @@ public sealed record EmbeddedOptions(SettingValues Values) : ServerOptions(Value
 }
 
 /// <summary>One node runs in this process.</summary>
-public sealed record SingleNodeOptions(SettingValues Values) : ServerOptions(Values)
+internal sealed record SingleNodeOptions(SettingValues Values) : ServerOptions(Values)
 {
     public string Name => Values.Get(Settings.Node);
     public IPAddress Advertise => Values.Get(Settings.Advertise).Address;
@@ -176,7 +176,7 @@ public sealed record SingleNodeOptions(SettingValues Values) : ServerOptions(Val
 }
 
 /// <summary>The format of log entries: a line of text or a JSON object.</summary>
-public enum LogFormat
+internal enum LogFormat
 {
     Line,
     Json,

@@ -6,7 +6,7 @@ namespace GrainDb.Silo.Configuration;
 /// Converts command line and <c>GrainDb</c> section to <see cref="ServerOptions"/>. The same checks apply to both. An
 /// error is one line with the name of the option or setting, its value and its bound.
 /// </summary>
-public sealed class ServerOptionsReader
+internal sealed class ServerOptionsReader
 {
     private readonly IConfigurationSection _section;
     private readonly IReadOnlyDictionary<string, string> _commandLine;

@@ -4,7 +4,7 @@ using GrainDb.Grains.Hosting;
 namespace GrainDb.Silo.Configuration;
 
 /// <summary>The modes in which a setting is valid.</summary>
-public enum SettingScope
+internal enum SettingScope
 {
     Both,
     Embedded,
@@ -17,7 +17,7 @@ public enum SettingScope
 /// </summary>
 /// <param name="key">Key in the section. In the environment it has the prefix <c>GrainDb__</c>.</param>
 /// <param name="scope">The modes in which it is valid.</param>
-public abstract class Setting(string key, SettingScope scope)
+internal abstract class Setting(string key, SettingScope scope)
 {
     public const string Section = "GrainDb";
 
@@ -72,7 +72,7 @@ public abstract class Setting(string key, SettingScope scope)
 /// <param name="parse">
 /// Parses the text. For an invalid one it throws a <see cref="FormatException"/> that says what the value must be.
 /// </param>
-public sealed class Setting<T>(string key, SettingScope scope, Func<SettingText, T> parse) : Setting(key, scope)
+internal sealed class Setting<T>(string key, SettingScope scope, Func<SettingText, T> parse) : Setting(key, scope)
 {
     /// <summary>Formats a value without secrets.</summary>
     public Func<T, string> Format { get; init; } =
@@ -93,4 +93,4 @@ public sealed class Setting<T>(string key, SettingScope scope, Func<SettingText,
 /// <param name="Value">Its text. A JSON list is joined with commas.</param>
 /// <param name="Section">Its section in the configuration, for settings with members.</param>
 /// <param name="Others">Values of the settings that are declared before it.</param>
-public readonly record struct SettingText(string Value, IConfigurationSection Section, SettingValues Others);
+internal readonly record struct SettingText(string Value, IConfigurationSection Section, SettingValues Others);

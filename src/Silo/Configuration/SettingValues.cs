@@ -4,7 +4,7 @@ using GrainDb.Grains.Hosting;
 namespace GrainDb.Silo.Configuration;
 
 /// <summary>The checked values of the settings.</summary>
-public sealed class SettingValues
+internal sealed class SettingValues
 {
     public static readonly SettingValues None = new(ImmutableDictionary<Setting, object?>.Empty, []);
 

@@ -17,7 +17,7 @@ namespace GrainDb.Silo.Configuration;
 /// Declares every setting once, with its option, help and checks. The tables of <c>docs/operations/settings.md</c> are
 /// generated from this list. CONTRIBUTING.md has the steps for a new setting.
 /// </summary>
-public static class Settings
+internal static class Settings
 {
     private const string OnlyOwn =
         "only for the cluster's own membership, so not with --membership file:, postgres: or redis:";

@@ -1,7 +1,7 @@
 namespace GrainDb.Silo.Exit;
 
 /// <summary>Exit codes of the process.</summary>
-public static class ExitCode
+internal static class ExitCode
 {
     /// <summary>An operator stopped the server, or the offline tool found no problem.</summary>
     public const int Success = 0;

@@ -10,7 +10,7 @@ using GrainDb.Silo.Configuration;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>Checks and locks data directories before nodes start in them.</summary>
-public static class DataDirectories
+internal static class DataDirectories
 {
     /// <summary>A mount of backups that hangs must not keep the node from starting.</summary>
     private static readonly TimeSpan BackupsTimeout = TimeSpan.FromSeconds(5);

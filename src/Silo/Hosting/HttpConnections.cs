@@ -11,7 +11,7 @@ namespace GrainDb.Silo.Hosting;
 /// read yet. So before that, the node stops listening and waits until all open connections have ended; every answer
 /// closes its connection then.
 /// </summary>
-public sealed class HttpConnections(TimeProvider time) : IDisposable
+internal sealed class HttpConnections(TimeProvider time) : IDisposable
 {
     /// <summary>
     /// Longest wait for connections to end. Those that remain have long requests, for which Kestrel waits.

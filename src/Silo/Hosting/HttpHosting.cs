@@ -15,7 +15,7 @@ namespace GrainDb.Silo.Hosting;
 /// <summary>
 /// Configures the web application: its address, the limits of its connections, and its routes. The API limits requests.
 /// </summary>
-public static class HttpHosting
+internal static class HttpHosting
 {
     public const int MaxConnections = 4096;
 

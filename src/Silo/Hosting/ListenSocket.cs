@@ -15,7 +15,7 @@ namespace GrainDb.Silo.Hosting;
 /// is refused.
 /// </para>
 /// </summary>
-public sealed class ListenSocket
+internal sealed class ListenSocket
 {
     /// <summary>Longest wait for the server to accept connections.</summary>
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(2);

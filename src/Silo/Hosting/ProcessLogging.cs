@@ -7,7 +7,7 @@ using Microsoft.Extensions.Options;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>Configures logging to standard error. Standard output has only the ready lines.</summary>
-public static class ProcessLogging
+internal static class ProcessLogging
 {
     /// <summary>
     /// What every healthy start logs: data directories, elections, handovers, and clocks that agree. A cluster in one

@@ -21,7 +21,7 @@ namespace GrainDb.Silo.Hosting;
 /// <summary>
 /// Starts, runs and stops the nodes of this process. If one is lost, it gives their hosts up and builds new ones.
 /// </summary>
-public sealed class Server : IAsyncDisposable
+internal sealed class Server : IAsyncDisposable
 {
     /// <summary>Time limit from the signal to the end of the process. The documentation promises 15 s.</summary>
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(14);

@@ -5,7 +5,7 @@ namespace GrainDb.Silo.Hosting;
 /// <summary>
 /// Cancels a token at SIGTERM or SIGINT. A second signal has its default effect and ends the process at once.
 /// </summary>
-public sealed class ShutdownSignal : IDisposable
+internal sealed class ShutdownSignal : IDisposable
 {
     private readonly CancellationTokenSource _requested = new();
     private readonly List<PosixSignalRegistration> _registrations = [];

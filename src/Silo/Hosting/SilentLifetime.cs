@@ -4,7 +4,7 @@ namespace GrainDb.Silo.Hosting;
 /// Keeps a host from handling signals. Several hosts share the process, and <see cref="ShutdownSignal"/> handles its
 /// signals.
 /// </summary>
-public sealed class SilentLifetime : IHostLifetime
+internal sealed class SilentLifetime : IHostLifetime
 {
     public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

@@ -10,7 +10,7 @@ using Orleans.Runtime.MembershipService;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>Finds the reason in an exception of a start on which an operator can act.</summary>
-public static class StartFailure
+internal static class StartFailure
 {
     /// <summary>Returns the reason as one line; null for a bug, which needs its stack trace.</summary>
     public static string? Explain(Exception exception)

@@ -4,7 +4,7 @@ namespace GrainDb.Silo.Hosting;
 /// Silences log categories that would report a failed start again. The process itself reports the reason in its last
 /// line, while Orleans and the host would log it with stack traces.
 /// </summary>
-public sealed class StartPhase
+internal sealed class StartPhase
 {
     private static readonly string[] Categories =
     [

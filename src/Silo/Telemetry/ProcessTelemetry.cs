@@ -10,7 +10,7 @@ namespace GrainDb.Silo.Telemetry;
 /// Offers metrics to Prometheus, and exports metrics and traces to a collector if one is configured. Meters belong to
 /// the process, so one host of an embedded cluster exports for all.
 /// </summary>
-public static class ProcessTelemetry
+internal static class ProcessTelemetry
 {
     /// <summary>Name of GrainDb's own meter and activity source.</summary>
     public const string GrainDb = "GrainDb";

@@ -9,7 +9,7 @@ namespace GrainDb.Api.Keys.Eventual;
 /// <param name="Type">counter, orset, lwwmap or register.</param>
 /// <param name="Value">Of a counter a number, of a set a list, of a map an object, of a register its value.</param>
 /// <param name="Context">The context for your next write of the key.</param>
-public sealed record CrdtView(
+internal sealed record CrdtView(
     [property: ClosedSet("counter orset lwwmap register")] string Type,
     JsonElement Value,
     string Context

@@ -9,7 +9,7 @@ namespace GrainDb.Api.Keys.Eventual;
 /// <param name="Range">The partition.</param>
 /// <param name="Node">The node.</param>
 /// <param name="Role">Always <c>coordinator</c>.</param>
-public sealed record CoordinatorView(
+internal sealed record CoordinatorView(
     string Region,
     long Range,
     string Node,
@@ -17,7 +17,7 @@ public sealed record CoordinatorView(
 );
 
 /// <summary>One replica's part in a request of an eventual keyspace.</summary>
-public sealed record EventualVoteView
+internal sealed record EventualVoteView
 {
     public required string Node { get; init; }
 
@@ -50,7 +50,7 @@ public sealed record EventualVoteView
 }
 
 /// <summary>Explains how a write of an eventual key was carried out.</summary>
-public sealed record EventualWriteExplanation
+internal sealed record EventualWriteExplanation
 {
     [Description("The requested consistency: one, quorum, all, local, each or w=n.")]
     public required string Level { get; init; }
@@ -99,10 +99,10 @@ public sealed record EventualWriteExplanation
 /// <param name="Dot">The dot of its write.</param>
 /// <param name="ContentType">Its media type.</param>
 /// <param name="Bytes">Its length.</param>
-public sealed record EventualValueView(string Version, string Dot, string ContentType, int Bytes);
+internal sealed record EventualValueView(string Version, string Dot, string ContentType, int Bytes);
 
 /// <summary>Explains how a read of an eventual key was served. Replaces the value.</summary>
-public sealed record EventualReadExplanation
+internal sealed record EventualReadExplanation
 {
     [Description("The requested consistency: one, quorum, all, local, each or r=n.")]
     public required string Level { get; init; }
