@@ -10,12 +10,10 @@ namespace GrainDb.Membership;
 /// that threw and casts it later.
 /// </summary>
 /// <param name="member">The process. In a user's silo it exists only from the host's start on.</param>
-/// <param name="self">The silo.</param>
 /// <param name="onDead">Must end the start if the silo is declared dead before it has started.</param>
 /// <param name="membership">
 /// Orleans' view, which this table refreshes when the leader tells of a change. Late, because it depends on this table.
 /// </param>
-/// <param name="time">The clock.</param>
 internal sealed class GroupMembershipTable(
     Func<GroupMember> member,
     ILocalSiloDetails self,

@@ -16,12 +16,9 @@ namespace GrainDb.Membership;
 /// <param name="seeds">The addresses of <c>--join</c>.</param>
 /// <param name="addresses">Takes what others know.</param>
 /// <param name="shutOut">Takes the removed nodes that the leader names.</param>
-/// <param name="client">The network.</param>
 /// <param name="anyNode">
 /// The same for a seed. It takes whichever node answers there, because nodes may have swapped their hosts.
 /// </param>
-/// <param name="time">The clock.</param>
-/// <param name="logger">The log.</param>
 internal sealed class LeaderLink(
     Func<Heartbeat> newHeartbeat,
     IReadOnlyList<string> seeds,

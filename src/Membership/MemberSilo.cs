@@ -41,7 +41,6 @@ internal static class MemberSilo
         node.Region = member.Self.Region ?? node.Region;
     }
 
-    /// <param name="silo">The silo.</param>
     /// <param name="started">Returns the member. Nothing calls it before the silo starts.</param>
     /// <param name="guardsGateway">Whether Orleans' clients need a node's certificate too.</param>
     /// <param name="onDead">Ends the start of a silo that is declared dead.</param>

@@ -12,9 +12,7 @@ namespace GrainDb.Membership;
 /// <param name="newHeartbeat">Makes a heartbeat with the address book.</param>
 /// <param name="seeds">The addresses of <c>--join</c>.</param>
 /// <param name="addresses">The nodes of all regions.</param>
-/// <param name="client">The network.</param>
 /// <param name="open">Opens a link.</param>
-/// <param name="time">The clock.</param>
 internal sealed class OtherRegions(
     Func<Heartbeat> newHeartbeat,
     IReadOnlyList<string> seeds,

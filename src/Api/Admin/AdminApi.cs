@@ -23,8 +23,6 @@ internal sealed record GarbageCollected(bool Collected)
 }
 
 /// <summary>A range whose checkpoint failed.</summary>
-/// <param name="Range">The range.</param>
-/// <param name="Code">Error code.</param>
 /// <param name="Detail">Why.</param>
 internal sealed record CheckpointFailure(long Range, string Code, string Detail);
 

@@ -53,7 +53,6 @@ internal sealed record ResolveBody
 
 /// <summary>The write that resolved a conflict.</summary>
 /// <param name="Version">Its timestamp.</param>
-/// <param name="Dot">Its dot.</param>
 /// <param name="Context">The context for your next write of the key.</param>
 internal sealed record ResolvedWrite(string Version, string Dot, string Context);
 

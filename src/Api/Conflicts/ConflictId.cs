@@ -14,7 +14,6 @@ namespace GrainDb.Api.Conflicts;
 /// u8 version, 1 · u64 time of resolution · 16 bytes actor, u64 counter of the winner · u8 length, keyspace · key
 /// </code>
 /// </summary>
-/// <param name="Keyspace">The keyspace.</param>
 /// <param name="Key">The user's key.</param>
 /// <param name="Position">The winner, and when it was resolved.</param>
 internal sealed record ConflictId(string Keyspace, ReadOnlyMemory<byte> Key, ConflictPosition Position)

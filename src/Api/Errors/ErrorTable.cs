@@ -5,9 +5,7 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Errors;
 
 /// <summary>The problem document of one error code.</summary>
-/// <param name="Code">The code.</param>
 /// <param name="Name">Its name in documents, and the end of its <c>type</c>.</param>
-/// <param name="Status">HTTP status.</param>
 /// <param name="Outcome">Whether the request took effect, unless the failure says otherwise.</param>
 /// <param name="Title">Short description, the same for every occurrence.</param>
 /// <param name="Explanation">What a client should do, for <c>/problems/{code}</c>.</param>

@@ -8,9 +8,7 @@ namespace GrainDb.Api.Errors;
 /// <summary>Builds a complete HTTP/1.1 answer with a problem document, which closes the connection.</summary>
 internal static class RejectionAnswer
 {
-    /// <param name="failure">The failure.</param>
     /// <param name="status">Kestrel's status, which is more precise than that of the code.</param>
-    /// <param name="traceId">The request's trace id.</param>
     /// <param name="withBody">False for HEAD.</param>
     public static byte[] Serialize(Failure failure, int status, string traceId, bool withBody)
     {

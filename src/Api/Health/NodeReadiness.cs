@@ -36,7 +36,6 @@ internal sealed class NodeReadiness
 
     /// <summary>Null when all nodes of this process are ready; else why not.</summary>
     /// <param name="readsSuffice">Whether a node with a full disk or full memory is ready too.</param>
-    /// <param name="cancellationToken">The caller gave up.</param>
     public Task<string?> AskAsync(bool readsSuffice, CancellationToken cancellationToken) =>
         AskEachAsync((view, token) => view.GetReadinessAsync(readsSuffice, token), cancellationToken);
 

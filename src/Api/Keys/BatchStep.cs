@@ -8,8 +8,6 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Api.Keys;
 
 /// <summary>One parsed operation of a batch.</summary>
-/// <param name="Keyspace">Its keyspace.</param>
-/// <param name="Key">Its key.</param>
 /// <param name="Write">What it writes to a strong keyspace; null for a read, and for an eventual one.</param>
 /// <param name="AsOf">Snapshot of a read; zero for now.</param>
 /// <param name="Failure">Why it is invalid; null when it can run.</param>

@@ -65,7 +65,6 @@ internal sealed record ReadExplanation
 }
 
 /// <summary>The reply of one replica to a write.</summary>
-/// <param name="Node">Its node.</param>
 /// <param name="Reply">ok, timeout or error.</param>
 /// <param name="Lsn">Last record of the range's log that it is known to store; null when not known.</param>
 internal sealed record ReplicaVoteView(

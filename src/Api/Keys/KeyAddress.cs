@@ -11,7 +11,6 @@ namespace GrainDb.Api.Keys;
 /// <summary>The part of a request on keys that can be parsed without knowing the family of the keyspace.</summary>
 /// <param name="Keyspace">A valid keyspace name. For a write it is not a system keyspace.</param>
 /// <param name="Key">1 to 4096 bytes; null when the request names no key (a scan).</param>
-/// <param name="Query">The decoded query.</param>
 /// <param name="Transaction">The transaction in the path; none outside transactions.</param>
 internal readonly record struct KeyAddress(
     string Keyspace,

@@ -34,7 +34,6 @@ internal static class KeyHeaders
         SetServed(headers, result.ServedBy, Timestamp.Later(session, result.Version));
     }
 
-    /// <param name="headers">The response's headers.</param>
     /// <param name="read">The snapshot that was read.</param>
     /// <param name="staleness">
     /// Highest possible age of the snapshot; null from the leader, and if a follower does not know it.
@@ -72,7 +71,6 @@ internal static class KeyHeaders
         SetServed(headers, servedBy, Timestamp.Later(session, read));
     }
 
-    /// <param name="headers">The response's headers.</param>
     /// <param name="servedBy">The replica that answered; null if none was reached.</param>
     /// <param name="seen">Highest timestamp that the session has seen; zero for none.</param>
     public static void SetServed(IHeaderDictionary headers, ServedBy? servedBy, Timestamp seen)

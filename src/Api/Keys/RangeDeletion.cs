@@ -39,7 +39,6 @@ internal sealed class RangeDeletion(IKeyValueStore keys, ITransactionStore trans
     /// <param name="stamp">Null if the request has no idempotency key.</param>
     /// <param name="sign">Names the writer.</param>
     /// <param name="timeout">For the whole step.</param>
-    /// <param name="cancellationToken">The caller gave up.</param>
     /// <exception cref="GrainDbException">It failed. The outcome is that of this step.</exception>
     public async Task<DeletedPage> StepAsync(
         string keyspace,

@@ -16,7 +16,6 @@ namespace GrainDb.Api.Keys;
 /// </summary>
 internal static class RowAnswers
 {
-    /// <param name="context">The request.</param>
     /// <param name="rows">The items of the page.</param>
     /// <param name="keysOnly">Whether the rows have neither values nor media types.</param>
     /// <param name="writeMembers">Writes the other members of the page, such as its cursor.</param>

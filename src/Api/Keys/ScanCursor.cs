@@ -20,7 +20,6 @@ namespace GrainDb.Api.Keys;
 /// A cursor is only valid for its query. It needs no protection, because a client could request the same page with
 /// <c>asOf</c> and bounds. Only API keys with scopes could not; see <see cref="Access.SealedCursor"/>.
 /// </summary>
-/// <param name="QueryHash">Hash of its query.</param>
 /// <param name="ReadTimestamp">Snapshot of all pages.</param>
 /// <param name="ResumeKey">See <see cref="ScanResult.ResumeKey"/>.</param>
 internal sealed record ScanCursor(ulong QueryHash, Timestamp ReadTimestamp, byte[] ResumeKey)

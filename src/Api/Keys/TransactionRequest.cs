@@ -12,7 +12,6 @@ namespace GrainDb.Api.Keys;
 /// <param name="Transaction">The transaction in the path; none in a request for a new one.</param>
 /// <param name="Timeout">Time limit of the operation.</param>
 /// <param name="Session">Highest timestamp that the session has seen; zero for none.</param>
-/// <param name="Query">The decoded query.</param>
 internal readonly record struct TransactionRequest(
     TransactionId Transaction,
     TimeSpan Timeout,

@@ -73,5 +73,4 @@ internal sealed record KeyspaceView(
 }
 
 /// <summary>All keyspaces by name.</summary>
-/// <param name="Keyspaces">The keyspaces.</param>
 internal sealed record KeyspaceList(IReadOnlyList<KeyspaceView> Keyspaces);

@@ -15,7 +15,6 @@ namespace GrainDb.Api.Keyspaces;
 
 /// <summary>Which range has a key.</summary>
 /// <param name="Node">The node that answers.</param>
-/// <param name="Region">Its region.</param>
 /// <param name="Hashed">
 /// Whether ranges divide the XXH3 hashes of the keys (8 bytes, big-endian), and not the keys.
 /// </param>

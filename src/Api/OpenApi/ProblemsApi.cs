@@ -10,10 +10,7 @@ using Microsoft.AspNetCore.Routing;
 namespace GrainDb.Api.OpenApi;
 
 /// <summary>Explains an error code. The <c>type</c> of a problem document links here.</summary>
-/// <param name="Code">The code.</param>
-/// <param name="Status">HTTP status.</param>
 /// <param name="Outcome">Whether the request took effect, unless the problem document says otherwise.</param>
-/// <param name="Title">Title.</param>
 /// <param name="Explanation">What a caller should do.</param>
 internal sealed record ProblemDescription(
     string Code,

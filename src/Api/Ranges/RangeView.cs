@@ -189,7 +189,6 @@ internal sealed record RangeView
 }
 
 /// <summary>Ranges by id.</summary>
-/// <param name="Ranges">The ranges.</param>
 internal sealed record RangeList(IReadOnlyList<RangeView> Ranges)
 {
     [Description(

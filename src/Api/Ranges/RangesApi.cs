@@ -14,7 +14,6 @@ using Microsoft.AspNetCore.Http.HttpResults;
 namespace GrainDb.Api.Ranges;
 
 /// <summary>The checkpoint of a range is written.</summary>
-/// <param name="Range">The range.</param>
 internal sealed record RangeCheckpointed(long Range);
 
 /// <summary>The body of <c>POST /v1/ranges/{id}/transfer-leader</c>.</summary>
@@ -37,7 +36,6 @@ internal sealed record TransferLeaderBody
 /// <summary>A change of leadership that has begun.</summary>
 /// <param name="Kind">Always <c>transferLeader</c>.</param>
 /// <param name="State"><c>running</c>; <c>GET /v1/ranges/{id}</c> shows the current leader.</param>
-/// <param name="Range">The range.</param>
 /// <param name="Node">The next leader.</param>
 internal sealed record LeaderTransfer(string Kind, string State, long Range, string Node);
 

@@ -5,7 +5,6 @@ using GrainDb.Interfaces.Regions;
 namespace GrainDb.Api.Regions;
 
 /// <summary>The regions of the database.</summary>
-/// <param name="Regions">The regions.</param>
 internal sealed record RegionList(IReadOnlyList<RegionStatusView> Regions);
 
 /// <summary>One region, as the node that answers sees it.</summary>

@@ -31,7 +31,6 @@ internal static class KeyDecoder
     /// <param name="encoded">The text in the request target.</param>
     /// <param name="name">Name of the parameter, for errors.</param>
     /// <param name="plusIsSpace">True in a query, false in a path.</param>
-    /// <param name="bytes">The decoded bytes.</param>
     /// <param name="failure">What is wrong, with the position.</param>
     public static bool TryDecodePercent(
         ReadOnlySpan<char> encoded,

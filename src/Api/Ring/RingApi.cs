@@ -14,7 +14,6 @@ using Microsoft.AspNetCore.Http.HttpResults;
 namespace GrainDb.Api.Ring;
 
 /// <summary>All nodes by name.</summary>
-/// <param name="Nodes">The nodes.</param>
 internal sealed record NodeList(IReadOnlyList<NodeView> Nodes)
 {
     /// <summary>The lag from which the alert for an index counts too.</summary>

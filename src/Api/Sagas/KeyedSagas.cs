@@ -15,7 +15,6 @@ internal static class KeyedSagas
     /// Returns the region for the id of a start. Only a drawn id depends on the node that was asked, because a
     /// repetition may reach another region.
     /// </summary>
-    /// <param name="sagas">The store.</param>
     /// <param name="region">The region that the client named; null for none.</param>
     /// <param name="id">The id that the client chose; null for none.</param>
     /// <param name="key">The <c>Idempotency-Key</c>; null for none.</param>

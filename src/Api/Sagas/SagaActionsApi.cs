@@ -12,7 +12,6 @@ namespace GrainDb.Api.Sagas;
 internal sealed class SagaActionsApi(ISagaStore sagas, ApiOptions options)
 {
     /// <summary>Creates the operation for a command.</summary>
-    /// <param name="kind">The command.</param>
     /// <param name="ofStep">Whether the path names a step.</param>
     /// <param name="needsReason">Whether the body must have a reason.</param>
     public Operation Act(SagaCommandKind kind, bool ofStep, bool needsReason) =>

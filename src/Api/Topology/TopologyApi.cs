@@ -9,7 +9,6 @@ using Microsoft.AspNetCore.Http.HttpResults;
 namespace GrainDb.Api.Topology;
 
 /// <summary>Operations, the newest first.</summary>
-/// <param name="Operations">The operations.</param>
 internal sealed record OperationList(IReadOnlyList<OperationView> Operations);
 
 /// <summary>Whether ranges are spread by weight by themselves.</summary>

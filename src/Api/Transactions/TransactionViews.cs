@@ -45,9 +45,6 @@ internal sealed record ClaimedValue(
 );
 
 /// <summary>The status of a transaction.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Status">Its status.</param>
-/// <param name="CommitTimestamp">Its commit timestamp.</param>
 /// <param name="Reason">Why it is aborted or unknown.</param>
 internal sealed record TransactionState(
     string Id,

@@ -15,7 +15,6 @@ namespace GrainDb.Membership.Files;
 /// The files of <c>DATA/NODE/cluster</c>, as docs/formats/cluster.md lists them. Each is replaced atomically and
 /// durably. Only the server's user can enter. Reading or deleting a file throws while the directory is away.
 /// </summary>
-/// <param name="path">The directory.</param>
 /// <param name="ownership">Of the node's directory; null for a command that ends at once.</param>
 internal sealed class ClusterDirectory(string path, DirectoryOwnership? ownership = null)
 {

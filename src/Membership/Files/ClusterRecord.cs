@@ -65,8 +65,6 @@ internal sealed record Removal(
 }
 
 /// <summary>A node's claim to found the group of a region.</summary>
-/// <param name="Region">The region.</param>
-/// <param name="Node">The node.</param>
 /// <param name="Id">
 /// The node stores it before it asks, and deletes it before the group begins. So no other disk has it, and it founds at
 /// most one group.
@@ -84,7 +82,6 @@ internal sealed record FoundingFile(ClusterRecord Record, ApiKey? FirstKey)
 }
 
 /// <summary>Where a node's cluster port is.</summary>
-/// <param name="Node">The node.</param>
 /// <param name="Address"><c>HOST:PORT</c>.</param>
 /// <param name="Stamp">Chosen by the node itself, higher for each new address.</param>
 /// <param name="Region">The region of its group; null if that has none.</param>

@@ -165,7 +165,6 @@ internal sealed class GroupLeader(
         });
 
     /// <summary>Admits a node with a token, or renews the certificate that a node has shown.</summary>
-    /// <param name="order">The order.</param>
     /// <param name="shown">The caller, which only passes the order on if that has a token.</param>
     public async Task<CertificateAnswer?> CertifyAsync(CertificateOrder order, CertificateHolder shown)
     {

@@ -42,7 +42,6 @@ internal static class RegionRules
     /// winner's group.
     /// </summary>
     /// <param name="record">The record of the leader's group.</param>
-    /// <param name="claim">The claim.</param>
     /// <param name="addresses">The leader's address book.</param>
     /// <returns>The answer, and the record to store before it is given; null for none.</returns>
     public static (ClaimAnswer Answer, ClusterRecord? Next) Decide(

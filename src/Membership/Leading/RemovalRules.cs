@@ -25,7 +25,6 @@ internal static class RemovalRules
     /// <param name="nodes">The nodes in the catalog; none if the leader does not have it.</param>
     /// <param name="votes">Whether a node of this name votes in the group.</param>
     /// <param name="mayRun">Whether a silo of this name runs, or the group cannot know.</param>
-    /// <param name="now">The time.</param>
     public static List<Removal> Next(
         IReadOnlyList<Removal> known,
         IReadOnlyList<CatalogNode> nodes,

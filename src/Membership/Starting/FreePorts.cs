@@ -11,7 +11,6 @@ internal static class FreePorts
 {
     public static int[] Take(IPAddress address, int count)
     {
-        ArgumentNullException.ThrowIfNull(address);
         var listeners = new List<Socket>();
         try
         {
@@ -35,7 +34,6 @@ internal static class FreePorts
     /// <exception cref="StartRefusedException">The port cannot be bound.</exception>
     public static void RequireFree(string setting, IPAddress address, int port)
     {
-        ArgumentNullException.ThrowIfNull(address);
         using var listener = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {

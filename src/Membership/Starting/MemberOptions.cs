@@ -1,7 +1,6 @@
 namespace GrainDb.Membership.Starting;
 
 /// <summary>What a member needs of its host's settings.</summary>
-/// <param name="Name">The node's name.</param>
 /// <param name="DataDirectory">Has the directory of that name.</param>
 /// <param name="Host">Where other nodes reach this one.</param>
 /// <param name="Names">What the host calls the settings.</param>

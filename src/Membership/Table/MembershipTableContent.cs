@@ -4,7 +4,6 @@ namespace GrainDb.Membership.Table;
 
 /// <summary>The content of the membership table's file.</summary>
 /// <param name="Format">Version of the format.</param>
-/// <param name="ClusterId">The cluster.</param>
 /// <param name="Version">Version of the membership. It grows by one with each change that members must see.</param>
 /// <param name="LastETag">The last ETag. ETags are numbers that grow and are never reused.</param>
 /// <param name="ETag">ETag of the version.</param>
@@ -29,7 +28,6 @@ internal sealed record MembershipTableContent(
     /// </summary>
     public MembershipTableContent Next(int version, IReadOnlyCollection<MembershipRow> changed)
     {
-        ArgumentNullException.ThrowIfNull(changed);
         var tag = LastETag;
         var stamped = changed.Select(row => row with { ETag = ++tag }).ToList();
         var kept = Silos.Where(row => changed.All(other => other.Silo != row.Silo));

@@ -61,12 +61,10 @@ internal sealed record Authority(string Certificate, string Key)
     /// <summary>
     /// Returns a certificate for a node, as PEM. It serves connections between nodes, in both directions, and HTTPS.
     /// </summary>
-    /// <param name="node">The node's name.</param>
     /// <param name="publicKey">
     /// The node's public key (SubjectPublicKeyInfo). The private key never leaves the node.
     /// </param>
     /// <param name="hosts">Names and addresses under which clients reach the node.</param>
-    /// <param name="now">The time.</param>
     /// <param name="incarnation">The node's data directory; null if the node does not tell it.</param>
     /// <param name="admittedAt">If a voter signs for itself: its <see cref="CertificateHolder.IssuedAt"/>.</param>
     public string Issue(

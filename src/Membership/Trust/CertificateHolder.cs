@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 namespace GrainDb.Membership.Trust;
 
 /// <summary>Whom a node's certificate names.</summary>
-/// <param name="Node">The node.</param>
 /// <param name="Incarnation">Its data directory; null if the node or the leader was of an earlier version.</param>
 /// <param name="IssuedAt">
 /// When a leader last signed for the node, by its clock. A certificate that a voter has signed itself begins then, so

@@ -6,7 +6,6 @@ using GrainDb.Membership.Files;
 namespace GrainDb.Membership.Wire;
 
 /// <summary>A kind of request to a cluster port: JSON in a POST to <paramref name="Path"/>.</summary>
-/// <param name="Path">The path.</param>
 /// <param name="Seconds">After so long without an answer the caller closes its connection.</param>
 internal sealed record Call<TRequest, TAnswer>(string Path, double Seconds)
 {

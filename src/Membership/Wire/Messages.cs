@@ -8,7 +8,6 @@ using GrainDb.Membership.Trust;
 namespace GrainDb.Membership.Wire;
 
 /// <summary>The process that sends a message.</summary>
-/// <param name="Node">Its node.</param>
 /// <param name="Process">Drawn when the process started. It tells two processes of one name apart.</param>
 /// <param name="Address">Its cluster port.</param>
 /// <param name="Region">
@@ -24,7 +23,6 @@ internal sealed record Sender(
 );
 
 /// <summary>A node's heartbeat.</summary>
-/// <param name="Sender">The node.</param>
 /// <param name="Replica">Its replica of the group's value; null while it has none.</param>
 /// <param name="Silo">The silo that runs in its process; null while none does.</param>
 /// <param name="KnownVersion">
@@ -59,7 +57,6 @@ internal sealed record HeartbeatAnswer(
 /// <param name="WantsTurn">Whether it is about to write, and others that want the same should wait a moment.</param>
 internal sealed record TableRead(string Silo, bool WantsTurn);
 
-/// <param name="Table">The table.</param>
 /// <param name="Silences">How long the leader has not heard each living silo.</param>
 internal sealed record TableAnswer(MembershipTableContent Table, Dictionary<string, TimeSpan> Silences);
 
@@ -74,7 +71,6 @@ internal sealed record RowWrite(string By, MembershipRow Row, string RowETag, st
 internal sealed record Entrance(Sender Sender, MembershipRow Row);
 
 /// <summary>Asks for a certificate.</summary>
-/// <param name="Sender">The node.</param>
 /// <param name="PublicKey">Its new key.</param>
 /// <param name="Hosts">Its host names and addresses.</param>
 /// <param name="Token">The join token; null for a node that has a valid certificate.</param>

@@ -23,7 +23,6 @@ internal static class NodeConnections
     /// <param name="endpoint">The address that the node tells.</param>
     /// <param name="nodes">The entries with that address. There are several if a host has had several nodes.</param>
     /// <param name="newTls">Makes the options of one handshake.</param>
-    /// <param name="cancellationToken">The caller gave up.</param>
     public static async Task<SslStream> OpenAsync(
         DnsEndPoint endpoint,
         IReadOnlyList<NodeAddress> nodes,

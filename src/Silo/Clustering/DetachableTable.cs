@@ -8,7 +8,6 @@ namespace GrainDb.Silo.Clustering;
 /// the silo stops quickly even without a network.
 /// </summary>
 /// <param name="table">The real table.</param>
-/// <param name="self">The silo.</param>
 /// <param name="view">Returns the silo's current view of the cluster.</param>
 /// <param name="loss">Gets the reason if a join is given up.</param>
 internal sealed class DetachableTable(

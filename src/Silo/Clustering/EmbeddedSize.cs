@@ -46,7 +46,6 @@ internal sealed record EmbeddedSize(int Nodes)
     /// <exception cref="StartRefusedException">The cluster cannot have so few nodes.</exception>
     public static EmbeddedSize Prepare(EmbeddedOptions options)
     {
-        ArgumentNullException.ThrowIfNull(options);
         if (DeleteRemoved(options.DataDirectory) is not { } known)
             return Save(options.DataDirectory, new EmbeddedSize(options.Nodes));
         if (!options.IsSized)

@@ -50,7 +50,6 @@ internal sealed class FileLock : IDisposable
     /// <exception cref="TimeoutException">The file stayed locked.</exception>
     public static async Task<FileLock> TakeAsync(string path, TimeSpan timeout, TimeProvider time)
     {
-        ArgumentNullException.ThrowIfNull(time);
         var budget = new TimeBudget(time, timeout);
         for (var failed = 1; ; failed++)
         {

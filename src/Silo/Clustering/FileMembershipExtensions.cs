@@ -8,14 +8,12 @@ internal static class FileMembershipExtensions
     /// <summary>
     /// Uses a membership table in <paramref name="directory"/>, which the processes of this host share.
     /// </summary>
-    /// <param name="silo">The silo.</param>
     /// <param name="directory">The table's directory.</param>
     /// <param name="hasOtherProcesses">
     /// False if all silos are in this process. Then none can end without the others, and nothing watches for that.
     /// </param>
     public static ISiloBuilder UseFileMembership(this ISiloBuilder silo, string directory, bool hasOtherProcesses)
     {
-        ArgumentNullException.ThrowIfNull(silo);
         silo.Services.AddSingleton(new SiloLiveness(directory));
         silo.Services.AddSingleton<IMembershipTable>(services => new FileMembershipTable(
             directory,

@@ -88,7 +88,6 @@ internal sealed partial class FileMembershipTable : IMembershipTable, IDisposabl
 
     public async Task<MembershipTableData> ReadRow(SiloAddress key)
     {
-        ArgumentNullException.ThrowIfNull(key);
         var content = await ReadCurrentAsync();
         return content.Find(key.ToParsableString()) is { } row
             ? new MembershipTableData(row.ToEntry(), content.ToTableVersion())
@@ -97,8 +96,6 @@ internal sealed partial class FileMembershipTable : IMembershipTable, IDisposabl
 
     public async Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion)
     {
-        ArgumentNullException.ThrowIfNull(entry);
-        ArgumentNullException.ThrowIfNull(tableVersion);
         var row = entry.ToRow();
         using var exclusive = await LockAsync();
         var content = Read();
@@ -110,8 +107,6 @@ internal sealed partial class FileMembershipTable : IMembershipTable, IDisposabl
 
     public async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion)
     {
-        ArgumentNullException.ThrowIfNull(entry);
-        ArgumentNullException.ThrowIfNull(tableVersion);
         var row = entry.ToRow();
         using var exclusive = await LockAsync();
         var content = Read();
@@ -131,7 +126,6 @@ internal sealed partial class FileMembershipTable : IMembershipTable, IDisposabl
     /// </remarks>
     public async Task UpdateIAmAlive(MembershipEntry entry)
     {
-        ArgumentNullException.ThrowIfNull(entry);
         var beat = entry.ToRow();
         using var exclusive = await LockAsync();
         var content = Read();

@@ -19,8 +19,6 @@ internal sealed partial class MembershipLock(
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        ArgumentNullException.ThrowIfNull(lifecycle);
-
         // A silo writes its row at RuntimeGrainServices (OneNodePerName), Joining at AfterRuntimeGrainServices, and
         // Active at BecomeActive.
         lifecycle.Subscribe(

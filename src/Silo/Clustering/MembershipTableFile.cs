@@ -61,7 +61,6 @@ internal sealed class MembershipTableFile(string path)
     /// <summary>Replaces the table. The caller has the table's lock.</summary>
     public void Write(MembershipTableContent content)
     {
-        ArgumentNullException.ThrowIfNull(content);
         var table = JsonSerializer.SerializeToUtf8Bytes(content, MembershipJson.Default.MembershipTableContent);
         var buffer = new ArrayBufferWriter<byte>(table.Length + 64);
         buffer.Write(Encoding.ASCII.GetBytes($"{{\"checksum\":\"{Crc32.HashToUInt32(table):x8}\",\"table\":"));

@@ -13,7 +13,6 @@ namespace GrainDb.Silo.Clustering;
 /// <param name="Address">Address of its silo.</param>
 /// <param name="SiloPort">Port for other silos.</param>
 /// <param name="GatewayPort">Port for Orleans clients; 0 for none.</param>
-/// <param name="ClusterId">The cluster.</param>
 /// <param name="Membership">The membership table.</param>
 internal sealed record NodePlan(
     NodeOptions Node,
@@ -42,7 +41,6 @@ internal sealed record NodePlan(
     internal IRegionNetwork? Regions { get; init; }
 
     /// <summary>Plans the nodes of this process. The first one serves HTTP.</summary>
-    /// <param name="options">The settings.</param>
     /// <param name="size">Of an embedded cluster; null for a single node.</param>
     internal static IReadOnlyList<NodePlan> For(ServerOptions options, EmbeddedSize? size) =>
         options switch
@@ -56,7 +54,6 @@ internal sealed record NodePlan(
     /// Plans the nodes of an embedded database with regions. Each region has its own membership table, and so its own
     /// Orleans cluster.
     /// </summary>
-    /// <param name="options">The settings.</param>
     /// <param name="regions">What the data directory has.</param>
     /// <param name="addresses">Where each region of the settings serves HTTP.</param>
     internal static IReadOnlyList<NodePlan> For(
@@ -141,11 +138,8 @@ internal sealed record NodePlan(
             IsEmbedded = true,
         };
 
-    public static string EmbeddedMembershipDirectory(EmbeddedOptions options)
-    {
-        ArgumentNullException.ThrowIfNull(options);
-        return Path.Combine(options.DataDirectory, "cluster");
-    }
+    public static string EmbeddedMembershipDirectory(EmbeddedOptions options) =>
+        Path.Combine(options.DataDirectory, "cluster");
 
     private static NodePlan ForSingle(SingleNodeOptions options)
     {

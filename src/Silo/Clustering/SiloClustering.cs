@@ -41,8 +41,6 @@ internal static class SiloClustering
 
     public static ISiloBuilder AddGrainDbClustering(this ISiloBuilder silo, NodePlan plan)
     {
-        ArgumentNullException.ThrowIfNull(silo);
-        ArgumentNullException.ThrowIfNull(plan);
         silo.Configure<SiloOptions>(options => options.SiloName = plan.Node.Name);
         silo.Configure<ClusterOptions>(options => (options.ServiceId, options.ClusterId) = (ServiceId, plan.ClusterId));
         silo.Configure<EndpointOptions>(options =>

@@ -17,11 +17,8 @@ internal sealed partial class SiloDeathWatch(
     private readonly CancellationTokenSource _stopped = new();
     private Task _watching = Task.CompletedTask;
 
-    public void Participate(ISiloLifecycle lifecycle)
-    {
-        ArgumentNullException.ThrowIfNull(lifecycle);
+    public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(SiloDeathWatch), ServiceLifecycleStage.Active, Start, StopAsync);
-    }
 
     public void Dispose() => _stopped.Dispose();
 

@@ -58,9 +58,6 @@ internal sealed class SiloLiveness(string directory)
             FilesInUse.Try(() => File.Delete(path));
     }
 
-    private string PathOf(SiloAddress silo)
-    {
-        ArgumentNullException.ThrowIfNull(silo);
-        return System.IO.Path.Combine(_directory, Uri.EscapeDataString(silo.ToParsableString()) + Suffix);
-    }
+    private string PathOf(SiloAddress silo) =>
+        System.IO.Path.Combine(_directory, Uri.EscapeDataString(silo.ToParsableString()) + Suffix);
 }

@@ -13,13 +13,10 @@ internal static class EarlierDataDirectory
     private static readonly string Earlier = Path.Combine("src", "Silo", "data");
 
     /// <summary>Returns the options, with the earlier directory if only that one has a database.</summary>
-    /// <param name="options">The options.</param>
     /// <param name="workingDirectory">The current directory of the command.</param>
     /// <param name="errors">Receives a message if the earlier directory is used.</param>
     public static ServerOptions Resolve(ServerOptions options, string workingDirectory, TextWriter errors)
     {
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(errors);
         var earlier = Path.Combine(workingDirectory, Earlier);
         if (
             options.DataDirectory != Path.Combine(workingDirectory, Chosen)

@@ -22,8 +22,6 @@ internal sealed class ServerOptionsReader
     /// <exception cref="StartRefusedException">A setting is invalid.</exception>
     public static ServerOptions Read(IConfiguration configuration, IReadOnlyDictionary<string, string> commandLine)
     {
-        ArgumentNullException.ThrowIfNull(configuration);
-        ArgumentNullException.ThrowIfNull(commandLine);
         var reader = new ServerOptionsReader(configuration.GetSection(Setting.Section), commandLine);
         reader.RefuseUnknown();
         return reader.Text(Settings.Node) is null
@@ -39,8 +37,6 @@ internal sealed class ServerOptionsReader
         Setting<T> setting
     )
     {
-        ArgumentNullException.ThrowIfNull(configuration);
-        ArgumentNullException.ThrowIfNull(setting);
         var reader = new ServerOptionsReader(configuration.GetSection(Setting.Section), commandLine);
         return reader.Text(setting) is null && setting.Default is null
             ? throw new StartRefusedException($"{setting.Option}: required (or {Setting.Section}:{setting.Key})")

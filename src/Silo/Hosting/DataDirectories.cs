@@ -19,7 +19,6 @@ internal static class DataDirectories
     /// <exception cref="StartRefusedException">The process cannot write in the directory.</exception>
     public static void RequireUsable(string setting, string directory, Action<string> create)
     {
-        ArgumentNullException.ThrowIfNull(create);
         var probe = Path.Combine(directory, $".writable-{Environment.ProcessId}");
         try
         {
@@ -66,7 +65,6 @@ internal static class DataDirectories
     /// <exception cref="StartRefusedException">It is locked, or has files that this process may not use.</exception>
     public static FileLock LockEmbedded(EmbeddedOptions options)
     {
-        ArgumentNullException.ThrowIfNull(options);
         if (FilePermissions.OfProcess.Check(options.DataDirectory, IsOfEmbedded) is { } problem)
             throw new StartRefusedException($"{Settings.Data.Option} {options.DataDirectory}: {problem}");
         var path = Path.Combine(options.DataDirectory, "embedded.lock");

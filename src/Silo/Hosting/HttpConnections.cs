@@ -44,7 +44,6 @@ internal sealed class HttpConnections(TimeProvider time) : IDisposable
 
     public void Configure(SocketTransportOptions transport)
     {
-        ArgumentNullException.ThrowIfNull(transport);
         SocketThreads.Configure(transport);
         transport.CreateBoundListenSocket = endPoint =>
         {

@@ -6,7 +6,6 @@ using OpenTelemetry.Metrics;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>The HTTP servers of the process: one, or one for each region of an embedded database.</summary>
-/// <param name="options">The settings.</param>
 /// <param name="addresses">Where they listen, in the order in which the plans have their regions.</param>
 /// <param name="configuration">Has the section <c>Logging</c>, and the variables of OpenTelemetry.</param>
 /// <param name="time">The wall clock of all nodes.</param>

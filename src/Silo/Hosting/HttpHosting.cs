@@ -43,9 +43,6 @@ internal static class HttpHosting
         HttpConnections connections
     )
     {
-        ArgumentNullException.ThrowIfNull(builder);
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(connections);
         var certificate = options.TlsCertificate is { } path
             ? new HttpsCertificate(path, options.TlsKey, TimeProvider.System)
             : null;
@@ -82,9 +79,6 @@ internal static class HttpHosting
         Func<bool>? hasRegions = null
     )
     {
-        ArgumentNullException.ThrowIfNull(builder);
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(connections);
         builder.Services.AddRouting();
         builder.Services.AddGrainDbApi(ApiOptionsOf(options, connections, hasRegions));
     }

@@ -26,10 +26,6 @@ internal static class ProcessLogging
         StartPhase start
     )
     {
-        ArgumentNullException.ThrowIfNull(logging);
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(configuration);
-        ArgumentNullException.ThrowIfNull(start);
         logging.ClearProviders();
         logging.SetMinimumLevel(LogLevel.Warning);
         logging.AddFilter("GrainDb", options.LogLevel);

@@ -63,7 +63,6 @@ internal sealed class Server : IAsyncDisposable
     /// <summary>Whether hosts are left that have not stopped.</summary>
     private bool _abandoned;
 
-    /// <param name="options">The settings.</param>
     /// <param name="configuration">Has the section <c>Logging</c>, and the variables of OpenTelemetry.</param>
     /// <param name="output">Receives the ready lines.</param>
     /// <param name="errors">Receives all other messages.</param>
@@ -76,7 +75,6 @@ internal sealed class Server : IAsyncDisposable
         TimeProvider time
     )
     {
-        ArgumentNullException.ThrowIfNull(options);
         (_options, _addresses) = (options, [options.Http]);
         _configuration = configuration;
         _errors = errors;
@@ -91,7 +89,6 @@ internal sealed class Server : IAsyncDisposable
     /// <exception cref="StartRefusedException">The server cannot start with these settings.</exception>
     public async Task<int> RunAsync(ShutdownSignal shutdown)
     {
-        ArgumentNullException.ThrowIfNull(shutdown);
         Prepare();
         if (_options is SingleNodeOptions { Membership: var membership })
             await MembershipServer.PrepareAsync(membership, MembershipServer.CheckTimeout);

@@ -15,7 +15,6 @@ internal static class StartFailure
     /// <summary>Returns the reason as one line; null for a bug, which needs its stack trace.</summary>
     public static string? Explain(Exception exception)
     {
-        ArgumentNullException.ThrowIfNull(exception);
         foreach (var cause in Causes(exception))
         {
             switch (cause)

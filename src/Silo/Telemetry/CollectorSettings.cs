@@ -41,7 +41,6 @@ internal sealed class CollectorSettings
     /// </param>
     public static CollectorSettings Read(IConfiguration configuration, Uri? collector)
     {
-        ArgumentNullException.ThrowIfNull(configuration);
         var variables = configuration
             .AsEnumerable()
             .Where(variable =>

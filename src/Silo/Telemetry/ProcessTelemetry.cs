@@ -30,7 +30,6 @@ internal static class ProcessTelemetry
         IConfiguration configuration
     )
     {
-        ArgumentNullException.ThrowIfNull(builder);
         var settings = CollectorSettings.Read(configuration, collector);
         builder.Configuration.AddInMemoryCollection(settings.Variables); // the SDK reads them from here
         var telemetry = builder

@@ -7,7 +7,6 @@ namespace GrainDb.Api.Keys.Eventual;
 /// <summary>The replica that coordinated the request.</summary>
 /// <param name="Region">Region of the node.</param>
 /// <param name="Range">The partition.</param>
-/// <param name="Node">The node.</param>
 /// <param name="Role">Always <c>coordinator</c>.</param>
 internal sealed record CoordinatorView(
     string Region,

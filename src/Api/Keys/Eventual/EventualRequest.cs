@@ -8,9 +8,6 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Keys.Eventual;
 
 /// <summary>The parameters that all operations on a key of an eventual keyspace share.</summary>
-/// <param name="Keyspace">The keyspace.</param>
-/// <param name="Key">The key.</param>
-/// <param name="Query">The decoded query.</param>
 /// <param name="Timeout">Time limit of the operation.</param>
 /// <param name="Level">How many replicas to wait for.</param>
 /// <param name="Context">The context of a write; empty for none.</param>
