@@ -27,9 +27,6 @@ using GrainDb.Api.Topology;
 using GrainDb.Api.Transactions;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Backups;
-using GrainDb.Interfaces.Changes;
-using GrainDb.Interfaces.Eventual;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
@@ -38,8 +35,6 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Ring;
-using GrainDb.Interfaces.Sagas;
-using GrainDb.Interfaces.Transactions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
@@ -49,18 +44,11 @@ using Microsoft.Extensions.Options;
 
 namespace GrainDb.Api;
 
-/// <summary>
-/// The HTTP API of a cluster. It uses <see cref="IKeyValueStore"/>, <see cref="IEventualStore"/>,
-/// <see cref="ITransactionStore"/>, <see cref="ISagaStore"/>, <see cref="IChangeFeed"/>, <see cref="IKeyspaceCatalog"/>
-/// and <see cref="IClusterView"/>.
-/// </summary>
+/// <summary>The HTTP API of a cluster, for a host that serves it in its own web application.</summary>
 public static class GrainDbApi
 {
     /// <summary>
-    /// Registers the API and its limits on Kestrel. The host registers <see cref="IKeyValueStore"/>,
-    /// <see cref="IEventualStore"/>, <see cref="IEventualStates"/>, <see cref="ITransactionStore"/>,
-    /// <see cref="ISagaStore"/>, <see cref="IChangeFeed"/>, <see cref="IKeyspaceCatalog"/>,
-    /// <see cref="IKeyspaceDirectory"/> and <see cref="IClusterView"/> as singletons in the same container.
+    /// Registers the API and its limits on Kestrel. The same container must have a node, as <c>AddGrainDb</c> adds one.
     /// </summary>
     public static IServiceCollection AddGrainDbApi(this IServiceCollection services, ApiOptions options)
     {
@@ -76,7 +64,7 @@ public static class GrainDbApi
         if (options.RequiresKeys)
             services.AddSingleton<Callers>();
         services.AddSingleton<KeysApi>();
-        services.AddSingleton(provider => new LeasedPuts(provider.GetService<ILeaseStore>()));
+        services.AddSingleton<LeasedPuts>();
         services.AddSingleton<EventualKeysApi>();
         services.AddSingleton<CrdtApi>();
         services.AddSingleton<ConflictsApi>();
@@ -146,112 +134,65 @@ public static class GrainDbApi
 
         app.UseMiddleware<UnknownHeaders>();
         app.Use(UnreadBody.Middleware);
-        var services = app.Services;
         var routes = app.MapGroup("").WithCacheControl(Caching.NotStored);
         routes
             .Needing(Permission.ScopedReader, Permission.ScopedWriter)
-            .MapKeys(
-                services.GetRequiredService<Operations>(),
-                services.GetRequiredService<KeysApi>(),
-                services.GetRequiredService<ScanApi>(),
-                services.GetRequiredService<HistoryApi>(),
-                services.GetRequiredService<BatchApi>()
-            );
+            .MapKeys(Get<Operations>(), Get<KeysApi>(), Get<ScanApi>(), Get<HistoryApi>(), Get<BatchApi>());
         routes
             .Needing(Permission.ScopedReader, Permission.ScopedWriter)
-            .MapIntervals(services.GetRequiredService<Operations>(), services.GetRequiredService<IntervalsApi>());
+            .MapIntervals(Get<Operations>(), Get<IntervalsApi>());
+        routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapCrdts(Get<Operations>(), Get<CrdtApi>());
         routes
             .Needing(Permission.ScopedReader, Permission.ScopedWriter)
-            .MapCrdts(services.GetRequiredService<Operations>(), services.GetRequiredService<CrdtApi>());
-        routes
-            .Needing(Permission.ScopedReader, Permission.ScopedWriter)
-            .MapConflicts(services.GetRequiredService<Operations>(), services.GetRequiredService<ConflictsApi>());
-        routes
-            .Needing(Permission.ScopedReader, Permission.ScopedWriter)
-            .MapWatch(services.GetRequiredService<WatchApi>());
+            .MapConflicts(Get<Operations>(), Get<ConflictsApi>());
+        routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapWatch(Get<WatchApi>());
         routes
             .Needing(Permission.ScopedReader, Permission.ScopedReader)
-            .MapTransactions(
-                services.GetRequiredService<Operations>(),
-                services.GetRequiredService<TransactionsApi>(),
-                services.GetRequiredService<TransactionKeysApi>(),
-                services.GetRequiredService<TransactApi>()
-            );
+            .MapTransactions(Get<Operations>(), Get<TransactionsApi>(), Get<TransactionKeysApi>(), Get<TransactApi>());
         routes
             .Needing(Permission.Reader, Permission.Operator)
             .MapSagas(
-                services.GetRequiredService<Operations>(),
-                services.GetRequiredService<SagasApi>(),
-                services.GetRequiredService<SagaActionsApi>(),
-                services.GetRequiredService<SagaDefinitionsApi>(),
-                services.GetRequiredService<SagaEventsApi>()
+                Get<Operations>(),
+                Get<SagasApi>(),
+                Get<SagaActionsApi>(),
+                Get<SagaDefinitionsApi>(),
+                Get<SagaEventsApi>()
             );
         routes
             .Needing(Permission.Reader, Permission.Writer)
-            .MapOrders(
-                services.GetRequiredService<Operations>(),
-                services.GetRequiredService<OrdersApi>(),
-                services.GetRequiredService<StockApi>()
-            );
-        routes
-            .Needing(Permission.ScopedReader, Permission.Operator)
-            .MapKeyspaces(services.GetRequiredService<KeyspacesApi>());
-        routes.Needing(Permission.Reader, Permission.Operator).MapRing(services.GetRequiredService<RingApi>());
-        routes.Needing(Permission.Reader, Permission.Operator).MapRanges(services.GetRequiredService<RangesApi>());
+            .MapOrders(Get<Operations>(), Get<OrdersApi>(), Get<StockApi>());
+        routes.Needing(Permission.ScopedReader, Permission.Operator).MapKeyspaces(Get<KeyspacesApi>());
+        routes.Needing(Permission.Reader, Permission.Operator).MapRing(Get<RingApi>());
+        routes.Needing(Permission.Reader, Permission.Operator).MapRanges(Get<RangesApi>());
         var forClients = routes.Needing(Permission.ScopedReader, Permission.ScopedReader);
-        services.GetRequiredService<BundleApi>().Map(forClients);
-        new LayoutApi(services.GetRequiredService<IKeyspaceDirectory>()).Map(forClients);
-        routes.MapAdmin(services.GetRequiredService<AdminApi>());
-        // Hosts that were written for earlier versions register none.
-        if (services.GetService<IClusterTopology>() is { } topology)
-        {
-            routes
-                .Needing(Permission.Reader, Permission.Operator)
-                .MapTopology(new TopologyApi(topology, services.GetRequiredService<ApiOptions>()));
-            routes
-                .Needing(Permission.Reader, Permission.Operator)
-                .MapKeyspacePlans(new KeyspacePlanApi(topology, services.GetRequiredService<ApiOptions>()));
-        }
-
-        if (services.GetService<ILeaseStore>() is { } leases)
-            routes
-                .Needing(Permission.ScopedReader, Permission.ScopedWriter)
-                .MapLeases(
-                    services.GetRequiredService<Operations>(),
-                    new LeasesApi(leases, services.GetRequiredService<ApiOptions>())
-                );
-        if (services.GetService<ILeaseDirectory>() is { } directory)
-            new LeaseDirectoryApi(directory).Map(routes.Needing(Permission.Reader, Permission.Operator));
-        if (services.GetService<IQueries>() is { } queries)
-            new QueryApi(queries, services.GetRequiredService<TimeProvider>()).Map(
-                forClients,
-                services.GetRequiredService<Operations>()
-            );
-        if (services.GetService<IIndexes>() is { } indexes)
-            new IndexesApi(indexes).Map(routes.Needing(Permission.ScopedReader, Permission.Operator));
-        if (services.GetService<IRegions>() is { } regions)
-            new RegionsApi(regions).Map(routes.Needing(Permission.Reader, Permission.Operator));
-        if (services.GetService<IApiKeyStore>() is { } keys)
-            routes.MapAccess(
-                new ApiKeysApi(keys, services.GetRequiredService<TimeProvider>()),
-                new AuditApi(services.GetRequiredService<IAuditLog>())
-            );
-        routes.MapJoinTokens(
-            new JoinTokensApi(services.GetService<IJoinTokens>(), services.GetRequiredService<TimeProvider>())
-        );
-        if (services.GetService<IBackups>() is { } backups)
-            routes.MapBackups(new BackupsApi(backups, services.GetRequiredService<ApiOptions>()));
-        if (services.GetService<IFailover>() is { } failover)
-            routes.MapFailover(new FailoverApi(failover, services.GetRequiredService<ApiOptions>()));
-        if (services.GetService<IRecovery>() is { } recovery)
-            routes.MapRecovery(
-                new RecoveryApi(recovery, services.GetService<IBackups>(), services.GetRequiredService<ApiOptions>())
-            );
-        if (services.GetService<IRangeDamage>() is { } damage)
-            routes.MapGiveUp(new GiveUpApi(damage, services.GetRequiredService<ApiOptions>()));
+        Get<BundleApi>().Map(forClients);
+        new LayoutApi(Get<IKeyspaceDirectory>()).Map(forClients);
+        routes.MapAdmin(Get<AdminApi>());
+        routes
+            .Needing(Permission.Reader, Permission.Operator)
+            .MapTopology(new TopologyApi(Get<IClusterTopology>(), Get<ApiOptions>()));
+        routes
+            .Needing(Permission.Reader, Permission.Operator)
+            .MapKeyspacePlans(new KeyspacePlanApi(Get<IClusterTopology>(), Get<ApiOptions>()));
+        routes
+            .Needing(Permission.ScopedReader, Permission.ScopedWriter)
+            .MapLeases(Get<Operations>(), new LeasesApi(Get<ILeaseStore>(), Get<ApiOptions>()));
+        new LeaseDirectoryApi(Get<ILeaseDirectory>()).Map(routes.Needing(Permission.Reader, Permission.Operator));
+        new QueryApi(Get<IQueries>(), Get<TimeProvider>()).Map(forClients, Get<Operations>());
+        new IndexesApi(Get<IIndexes>()).Map(routes.Needing(Permission.ScopedReader, Permission.Operator));
+        new RegionsApi(Get<IRegions>()).Map(routes.Needing(Permission.Reader, Permission.Operator));
+        routes.MapAccess(new ApiKeysApi(Get<IApiKeyStore>(), Get<TimeProvider>()), new AuditApi(Get<IAuditLog>()));
+        routes.MapJoinTokens(new JoinTokensApi(app.Services.GetService<IJoinTokens>(), Get<TimeProvider>()));
+        routes.MapBackups(new BackupsApi(Get<IBackups>(), Get<ApiOptions>()));
+        routes.MapFailover(new FailoverApi(Get<IFailover>(), Get<ApiOptions>()));
+        routes.MapRecovery(new RecoveryApi(Get<IRecovery>(), Get<IBackups>(), Get<ApiOptions>()));
+        routes.MapGiveUp(new GiveUpApi(Get<IRangeDamage>(), Get<ApiOptions>()));
         app.MapProblems();
         app.MapDocument();
         return app;
+
+        T Get<T>()
+            where T : notnull => app.Services.GetRequiredService<T>();
     }
 
     /// <summary>

@@ -12,9 +12,8 @@ namespace GrainDb.Api.Keys;
 /// <summary>
 /// Lists the retained versions of a key, newest first, in pages. For a key without versions the list is empty.
 /// </summary>
-/// <param name="store">The versions.</param>
-/// <param name="keys">The names of writers; null in a host that has no API keys.</param>
-internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null)
+/// <param name="keys">The names of writers.</param>
+internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore keys)
 {
     public const string LimitParameter = "limit";
 
@@ -92,7 +91,7 @@ internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null
     {
         writer.WriteStartObject("writer"u8);
         writer.WriteString("id"u8, id);
-        if ((caller?.Key.Scopes is null || caller.Key.Id == id) && keys?.Find(id) is { } key)
+        if ((caller?.Key.Scopes is null || caller.Key.Id == id) && keys.Find(id) is { } key)
             writer.WriteString("name"u8, key.Name);
         writer.WriteEndObject();
     }

@@ -7,8 +7,7 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Keys;
 
 /// <summary>The part of a PUT that differs if it names a lease.</summary>
-/// <param name="store">Null in hosts that were written for earlier versions.</param>
-internal sealed class LeasedPuts(ILeaseStore? store)
+internal sealed class LeasedPuts(ILeaseStore store)
 {
     public const string Parameter = "lease";
 
@@ -35,7 +34,7 @@ internal sealed class LeasedPuts(ILeaseStore? store)
     }
 
     public Task<WriteResult> WriteAsync(HttpContext context, KeyRequest request, KeyWrite put, string lease) =>
-        (store ?? throw BadInput.Request("This host offers no leases.")).PutAsync(
+        store.PutAsync(
             lease,
             request.Keyspace,
             put,

@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Recovery;
 
 /// <summary>The recovery of ranges without a majority, and its preview.</summary>
-internal sealed class RecoveryApi(IRecovery recovery, IBackups? backups, ApiOptions options)
+internal sealed class RecoveryApi(IRecovery recovery, IBackups backups, ApiOptions options)
 {
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(3);
 
@@ -94,9 +94,7 @@ internal sealed class RecoveryApi(IRecovery recovery, IBackups? backups, ApiOpti
         limit.CancelAfter(ListTimeout);
         try
         {
-            return backups is null
-                ? null
-                : (await backups.ListAsync(limit.Token)).Backups.MaxBy(backup => backup.Timestamp)?.Name;
+            return (await backups.ListAsync(limit.Token)).Backups.MaxBy(backup => backup.Timestamp)?.Name;
         }
         catch (Exception exception) when (exception is GrainDbException or OperationCanceledException)
         {
