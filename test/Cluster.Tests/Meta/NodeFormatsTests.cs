@@ -12,12 +12,12 @@ public sealed class NodeFormatsTests
 {
     private const string Today =
         """{"name":"n1","incarnation":"00000000-0000-0000-0000-000000000001","region":"local","weight":1"""
-        + ""","state":"Active","http":null,"recordFormat":12}""";
+        + ""","state":"Active","http":null,"recordFormat":13}""";
 
-    /// <summary>As release 947b2bd7 writes it.</summary>
+    /// <summary>As release ec070039 writes it.</summary>
     private const string Last =
         """{"name":"n2","incarnation":"00000000-0000-0000-0000-000000000002","region":"local","weight":1"""
-        + ""","state":"Active","http":null,"recordFormat":11}""";
+        + ""","state":"Active","http":null,"recordFormat":12}""";
 
     /// <summary>As release 1969709 writes it.</summary>
     private const string Earlier =
@@ -27,22 +27,22 @@ public sealed class NodeFormatsTests
     [Fact]
     public void What_is_new_is_written_once_all_nodes_know_it()
     {
-        Assert.True(InUse(Today).AllNodesKnow(NodeRow.FormatOf070));
-        Assert.False(InUse(Today, Last).AllNodesKnow(NodeRow.FormatOf070));
-        Assert.False(InUse(Today, Earlier).AllNodesKnow(NodeRow.FormatOf070));
+        Assert.True(InUse(Today).AllNodesKnow(NodeRow.FormatOf080));
+        Assert.False(InUse(Today, Last).AllNodesKnow(NodeRow.FormatOf080));
+        Assert.False(InUse(Today, Earlier).AllNodesKnow(NodeRow.FormatOf080));
     }
 
     [Fact]
     public void Nothing_new_is_written_while_a_node_that_votes_may_have_no_row()
     {
-        Assert.False(View(Today).AllNodesKnow(NodeRow.FormatOf070));
-        Assert.False(InUse().AllNodesKnow(NodeRow.FormatOf070));
+        Assert.False(View(Today).AllNodesKnow(NodeRow.FormatOf080));
+        Assert.False(InUse().AllNodesKnow(NodeRow.FormatOf080));
     }
 
     [Theory]
-    [InlineData(NodeRow.FormatOf070, NodeState.Active, true)]
-    [InlineData(NodeRow.FormatOf060, NodeState.Removed, true)]
-    [InlineData(NodeRow.FormatOf060, NodeState.Draining, false)]
+    [InlineData(NodeRow.FormatOf080, NodeState.Active, true)]
+    [InlineData(NodeRow.FormatOf070, NodeState.Removed, true)]
+    [InlineData(NodeRow.FormatOf070, NodeState.Draining, false)]
     public void The_write_that_leaves_no_older_node_raises_the_format(int format, NodeState state, bool raises)
     {
         var view = InUse(Today, Last);
@@ -65,13 +65,13 @@ public sealed class NodeFormatsTests
     public void A_removed_node_counts_until_the_format_keeps_its_release_out()
     {
         var removed = Last.Replace("Active", "Removed", StringComparison.Ordinal);
-        Assert.False(InUse(Today, removed).AllNodesKnow(NodeRow.FormatOf070));
-        Assert.False(ClusterFormat.IsTooOld(NodeRow.FormatOf060, InUse(Today, removed)));
+        Assert.False(InUse(Today, removed).AllNodesKnow(NodeRow.FormatOf080));
+        Assert.False(ClusterFormat.IsTooOld(NodeRow.FormatOf070, InUse(Today, removed)));
 
-        var raised = Using(NodeRow.FormatOf070, Today, removed);
+        var raised = Using(NodeRow.FormatOf080, Today, removed);
 
-        Assert.True(raised.AllNodesKnow(NodeRow.FormatOf070));
-        Assert.True(ClusterFormat.IsTooOld(NodeRow.FormatOf060, raised));
+        Assert.True(raised.AllNodesKnow(NodeRow.FormatOf080));
+        Assert.True(ClusterFormat.IsTooOld(NodeRow.FormatOf070, raised));
         Assert.Null(ClusterFormat.RaiseWith(raised, raised.Catalog, []));
     }
 
@@ -81,9 +81,9 @@ public sealed class NodeFormatsTests
         Assert.Throws<InvalidDataException>(() => Using(NodeRow.CurrentRecordFormat + 1, Today));
 
         // As releases up to 0.3.0 read the row.
-        var row = MetaRows.Encode(new ClusterFormat(NodeRow.FormatOf070));
+        var row = MetaRows.Encode(new ClusterFormat(NodeRow.FormatOf080));
         var failure = Assert.Throws<JsonException>(() => MetaRows.Decode<NodeRow>(row));
-        Assert.Contains("needs release 0.7.0", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("needs release 0.8.0", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

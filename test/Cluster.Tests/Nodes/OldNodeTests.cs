@@ -9,13 +9,14 @@ using Microsoft.Extensions.DependencyInjection;
 namespace GrainDb.Cluster.Tests.Nodes;
 
 /// <summary>
-/// A running node that answers as one of 0.5.0 or 0.4.0 does, or as an earlier one: without a format.
+/// A running node that answers as one of 0.4.0 to 0.6.0 does, or as an earlier one: without a format.
 /// </summary>
 public sealed class OldNodeTests
 {
     private const int Old = 2;
 
     [LongTheory]
+    [InlineData(NodeRow.FormatOf060, "0.6.0")]
     [InlineData(NodeRow.FormatOf050, "0.5.0")]
     [InlineData(NodeRow.FormatOf040, "0.4.0")]
     [InlineData(0, "0.3.0 or earlier")]
@@ -45,13 +46,13 @@ public sealed class OldNodeTests
         var manifest = Path.Combine(cluster.Service<NodeOptions>(1).DataDirectory, "manifest.json");
         await cluster.StopAsync(1);
         var ofLastRelease = File.ReadAllText(manifest)
-            .Replace("\"format\":7", "\"format\":6", StringComparison.Ordinal);
+            .Replace("\"format\":8", "\"format\":7", StringComparison.Ordinal);
         File.WriteAllText(manifest, ofLastRelease);
 
         var refusal = await Assert.ThrowsAsync<NodeStartException>(() => cluster.RestartAsync(1));
 
         Assert.Contains($"node {name} runs release {release},", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("0.6.0 first, or stop all nodes", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("0.7.0 first, or stop all nodes", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(ofLastRelease, File.ReadAllText(manifest));
     }
 

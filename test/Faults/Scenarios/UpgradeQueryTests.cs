@@ -110,7 +110,7 @@ public sealed class UpgradeQueryTests
         static IEnumerable<string> KeysOf(IEnumerable<Order> orders) => orders.Select(order => order.Key);
     }
 
-    /// <summary>A leader of 0.6.0 returns its keys for a count, and computes no entries for a build.</summary>
+    /// <summary>Counts, builds of indexes and long deletions, whose steps run at leaders of both releases.</summary>
     private static async Task AssertChoresAsync(FaultCluster cluster)
     {
         const int PerRange = 1_500;

@@ -46,8 +46,8 @@ public sealed class UpgradeRefusalTests
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
         limit.CancelAfter(Hanging.Limit);
         while (
-            !first.Log.Contains("node node2 runs release 0.6.0, which is too old", StringComparison.Ordinal)
-            || !old.Log.Contains("the database uses record format 12", StringComparison.Ordinal)
+            !first.Log.Contains("node node2 runs release 0.7.0, which is too old", StringComparison.Ordinal)
+            || !old.Log.Contains("the database uses record format 13", StringComparison.Ordinal)
         )
             await Task.Delay(50, limit.Token); // between two looks at other processes
 

@@ -13,13 +13,13 @@ internal sealed record ClusterFormat(int RecordFormat)
     public const string Key = MetaRows.NodePrefix;
 
     /// <summary>The format of the last release. Nodes before it do not work with this one.</summary>
-    public const int Oldest = NodeRow.FormatOf060;
+    public const int Oldest = NodeRow.FormatOf070;
 
     /// <summary>Release 0.3.0 fails at this value and shows its name. Earlier ones miss a node's members.</summary>
     public IReadOnlyDictionary<string, bool> Settings { get; init; } =
         new Dictionary<string, bool>(StringComparer.Ordinal)
         {
-            ["the database needs release 0.7.0 or later; upgrade this node"] = true,
+            ["the database needs release 0.8.0 or later; upgrade this node"] = true,
         };
 
     /// <summary>Whether the others must count a running node of this format as down.</summary>

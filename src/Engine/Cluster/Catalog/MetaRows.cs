@@ -134,13 +134,16 @@ internal sealed record NodeRow(
     /// <summary>The <see cref="RecordFormat"/> of release 0.6.0.</summary>
     public const int FormatOf060 = 11;
 
-    /// <summary>
-    /// The <see cref="RecordFormat"/> of release 0.7.0. <c>docs/formats/range-records.md</c> lists what it added.
-    /// </summary>
+    /// <summary>The <see cref="RecordFormat"/> of release 0.7.0.</summary>
     public const int FormatOf070 = 12;
 
+    /// <summary>
+    /// The <see cref="RecordFormat"/> of release 0.8.0. <c>docs/formats/range-records.md</c> lists what it added.
+    /// </summary>
+    public const int FormatOf080 = 13;
+
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = FormatOf070;
+    public const int CurrentRecordFormat = FormatOf080;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all

@@ -27,8 +27,8 @@ internal sealed class ReplicaManifest
 {
     private const string FileName = "manifest.json";
 
-    /// <summary>Each release raises it, so that earlier releases refuse its directories. 0.6.0 has 6.</summary>
-    private const int Format = 7;
+    /// <summary>Each release raises it, so that earlier releases refuse its directories. 0.7.0 has 7.</summary>
+    private const int Format = 8;
 
     /// <summary>Has no eventual replicas.</summary>
     private const int OldestFormat = 2;

@@ -28,7 +28,7 @@ internal sealed class IndexBuilder(
     /// <summary>Does at least one page, and returns the number of keys of each when it is committed.</summary>
     /// <param name="lag">It begins no further page once <c>done</c> is so old.</param>
     public IAsyncEnumerable<int> RunAsync(TimeSpan lag) =>
-        _row.NarrowFrom is null && context.Catalog.Current!.AllNodesKnow(NodeRow.FormatOf070)
+        _row.NarrowFrom is null
             ? FromRangesAsync(lag)
             : FromValuesAsync();
 
@@ -48,7 +48,7 @@ internal sealed class IndexBuilder(
         }
     }
 
-    /// <summary>For a narrow index, and beside nodes of 0.6.0: the values travel to the indexer.</summary>
+    /// <summary>For a narrow index: the values travel to the indexer.</summary>
     private async IAsyncEnumerable<int> FromValuesAsync()
     {
         var widens = _row.Built is null;

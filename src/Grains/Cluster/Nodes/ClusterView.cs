@@ -334,8 +334,6 @@ internal sealed partial class ClusterView(
 
         async Task<ReplicaProblem[]> CheckOnAsync(string name, RangeId[] ranges)
         {
-            if (snapshot.FindNode(name)?.RecordFormat < NodeRow.FormatOf070)
-                return Unchecked("the node runs a release before 0.7.0");
             if (live.Find(name) is null)
                 return Unchecked("the node is down");
             try

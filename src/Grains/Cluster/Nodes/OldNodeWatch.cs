@@ -54,7 +54,7 @@ internal sealed partial class OldNodeWatch(
                 if (await FindTooOldAsync(budget.Left, cancellationToken) is [var old, ..])
                     throw new NodeStartException(
                         $"node {node.Name}: node {old.Key} runs release {ReleaseOf(old.Value)}, which does not work "
-                            + "with this one. Upgrade all nodes to 0.6.0 first, or stop all nodes and then start them "
+                            + "with this one. Upgrade all nodes to 0.7.0 first, or stop all nodes and then start them "
                             + "with this release"
                     );
             } while (!HaveAllAnswered && await budget.TryPauseAsync(PauseAtStart, cancellationToken));
@@ -104,6 +104,7 @@ internal sealed partial class OldNodeWatch(
     private string ReleaseOf(SiloAddress silo) =>
         _formats[silo] switch
         {
+            NodeRow.FormatOf070 => "0.7.0",
             NodeRow.FormatOf060 => "0.6.0",
             NodeRow.FormatOf050 => "0.5.0",
             NodeRow.FormatOf040 => "0.4.0",

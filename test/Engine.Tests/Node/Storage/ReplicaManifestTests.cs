@@ -125,20 +125,32 @@ public sealed class ReplicaManifestTests : IDisposable
     public void The_format_of_the_last_release_stays_until_it_is_raised_which_needs_no_space(bool isDiskFull)
     {
         var path = Path.Combine(_directory.Path, "manifest.json");
-        File.WriteAllText(path, """{"format":6,"replicas":{},"removed":{},"metaOfferedTo":null}""");
+        File.WriteAllText(path, """{"format":7,"replicas":{},"removed":{},"metaOfferedTo":null}""");
         Load().Add(Plan(First));
-        Assert.StartsWith("""{"format":6,""", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.StartsWith("""{"format":7,""", File.ReadAllText(path), StringComparison.Ordinal);
 
         ReplicaManifest.Load(isDiskFull ? FullDisk.Create() : new NativeFileSystem(), _directory.Path).Raise();
 
-        Assert.StartsWith("""{"format":7,""", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.StartsWith("""{"format":8,""", File.ReadAllText(path), StringComparison.Ordinal);
         Assert.Equal((true, First), (Load().IsRaised, Load().Find(Range)!.Id));
+    }
+
+    /// <summary>
+    /// On a full disk <see cref="ReplicaManifest.Raise"/> overwrites one byte. Before the format becomes 10, it needs
+    /// another way that takes no space and cannot tear.
+    /// </summary>
+    [Fact]
+    public void The_format_has_one_digit_so_that_a_full_disk_can_raise_it_in_place()
+    {
+        Load().Raise();
+
+        Assert.Matches("""^\{"format":\d,""", File.ReadAllText(Path.Combine(_directory.Path, "manifest.json")));
     }
 
     [Fact]
     public void A_later_format_is_no_damage_whatever_its_members_are()
     {
-        File.WriteAllText(Path.Combine(_directory.Path, "manifest.json"), """{"format":8,"replicas":[]}""");
+        File.WriteAllText(Path.Combine(_directory.Path, "manifest.json"), """{"format":9,"replicas":[]}""");
 
         Assert.Contains("a later release", Assert.Throws<NodeStartException>(Load).Message, StringComparison.Ordinal);
     }
