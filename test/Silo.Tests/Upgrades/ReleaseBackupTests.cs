@@ -14,6 +14,7 @@ public sealed class ReleaseBackupTests
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
     [InlineData("947b2bd7")]
+    [InlineData("ec070039")]
     public async Task Both_are_whole(string release)
     {
         using var archive = new ReleaseArchive($"{release}-backup");
@@ -30,6 +31,7 @@ public sealed class ReleaseBackupTests
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
     [InlineData("947b2bd7")]
+    [InlineData("ec070039")]
     public async Task Restored_they_answer_as_the_release_did(string release)
     {
         using var archive = new ReleaseArchive($"{release}-backup");

@@ -8,7 +8,7 @@ public class ReleaseData : IAsyncLifetime
     private ReleaseServer? _server;
 
     public ReleaseData()
-        : this("947b2bd7") { }
+        : this("ec070039") { }
 
     protected ReleaseData(string release) => (Release, Archive) = (release, new ReleaseArchive(release));
 

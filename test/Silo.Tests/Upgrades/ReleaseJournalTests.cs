@@ -15,6 +15,7 @@ public sealed class ReleaseJournalTests
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
     [InlineData("947b2bd7")]
+    [InlineData("ec070039")]
     public async Task The_replay_brings_back_what_no_other_file_has(string release)
     {
         using var archive = new ReleaseArchive($"{release}-journal");
@@ -35,6 +36,7 @@ public sealed class ReleaseJournalTests
     [Theory]
     [InlineData("f052d72b")]
     [InlineData("947b2bd7")]
+    [InlineData("ec070039")]
     public async Task A_range_gets_back_what_only_its_parked_tails_have(string release)
     {
         const string Parked = "only in a parked tail";
@@ -53,6 +55,8 @@ public sealed class ReleaseJournalTests
     [Theory]
     [InlineData("947b2bd7", "wal-*", "until the next lap", "the log was durable up to")]
     [InlineData("947b2bd7", "journal", Value, "the last frames were durable")]
+    [InlineData("ec070039", "wal-*", "until the next lap", "the log was durable up to")]
+    [InlineData("ec070039", "journal", Value, "the last frames were durable")]
     public void The_loss_of_the_last_frame_is_noticed(string release, string files, string lastValue, string problem)
     {
         using var archive = new ReleaseArchive($"{release}-journal");

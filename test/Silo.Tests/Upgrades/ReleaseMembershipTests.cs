@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Xunit;
+using Xunit.Sdk;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 
@@ -15,10 +16,11 @@ public sealed class ReleaseMembershipTests
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
     [InlineData("947b2bd7")]
+    [InlineData("ec070039")]
     public async Task A_region_starts_alone_and_then_all_nodes_find_each_other_at_new_addresses(string release)
     {
         using var archive = new ReleaseArchive($"{release}-membership");
-        ProlongCertificates(archive);
+        ProlongCertificates(archive, Nodes);
         var replicas = Nodes.Select(node => archive.Text($"data/{node}/cluster/replica.json")).ToList();
         var ports = Nodes.ToDictionary(node => node, _ => TestPorts.Take(), StringComparer.Ordinal);
         var join = string.Join(',', ports.Values.Select(port => $"127.0.0.1:{port}"));
@@ -62,18 +64,42 @@ public sealed class ReleaseMembershipTests
         }
     }
 
+    [LongTheory]
+    [InlineData("ec070039")]
+    public async Task A_new_database_that_waited_for_its_nodes_still_refuses_writes(string release)
+    {
+        using var archive = new ReleaseArchive($"{release}-waiting");
+        ProlongCertificates(archive, ["eu1"]);
+        await using var server = new ReleaseServer(
+            archive,
+            ("Node", "eu1"),
+            ("ClusterPort", $"{TestPorts.Take()}"),
+            ("SiloPort", "0"),
+            ("GatewayPort", "0")
+        );
+        await server.ReadyAsync();
+
+        var refusal = await Assert.ThrowsAsync<TrueException>(PutAsync);
+        await server.SendAsync(HttpMethod.Post, "/v1/admin/allow-writes", "");
+        await PutAsync();
+
+        Assert.Contains("only 1 of the 3 nodes", refusal.Message, StringComparison.Ordinal);
+
+        Task PutAsync() => server.SendAsync(HttpMethod.Put, "/v1/kv/default/early", "today", "text/plain");
+    }
+
     /// <summary>
     /// TLS asks the real clock. So each certificate is signed again with a later end. Its names, keys and extensions
     /// stay as the release made them.
     /// </summary>
-    private static void ProlongCertificates(ReleaseArchive archive)
+    private static void ProlongCertificates(ReleaseArchive archive, string[] nodes)
     {
         using var key = ECDsa.Create();
         key.ImportFromPem(archive.Text("authority.key"));
         var signer = X509SignatureGenerator.CreateForECDsa(key);
         var end = DateTimeOffset.UtcNow.AddYears(1);
         foreach (
-            var file in Nodes.SelectMany(node =>
+            var file in nodes.SelectMany(node =>
                 new[] { "ca", "node" }.Select(name => $"data/{node}/cluster/{name}.pem")
             )
         )

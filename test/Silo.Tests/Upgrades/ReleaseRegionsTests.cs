@@ -11,6 +11,7 @@ public sealed class ReleaseRegionsTests
     [InlineData("6d7058cc")]
     [InlineData("f052d72b")]
     [InlineData("947b2bd7")]
+    [InlineData("ec070039")]
     public async Task Every_region_answers_as_the_release_did_and_takes_writes(string release)
     {
         using var archive = new ReleaseArchive($"{release}-regions");

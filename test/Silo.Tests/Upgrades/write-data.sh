@@ -6,11 +6,13 @@
 # RELEASE is the commit, GRAINDB the program that was built from it, and PORT the first of 43 free ports (9100).
 # From c5bed4e8 on, `everything` needs ORLEANS_APP: the program test/Tools/OrleansApp, built from the same commit.
 # From 947b2bd7 on, it also needs dotnet, to build a small program with the release's client.
+# From ec070039 on, it needs the history of this repository, for the source of GrainDb.DataProtection.
 #
 #   KIND        writes                      with
 #   everything  RELEASE.tar.gz              one of everything, as three killed nodes left it
 #               RELEASE-backup.tar.gz       a full and an incremental backup of that, if the release has backups
 #   membership  RELEASE-membership.tar.gz   four killed nodes in two regions, with the cluster's own membership
+#               RELEASE-waiting.tar.gz      from ec070039 on: a killed founder that still waits for two more nodes
 #   regions     RELEASE-regions.tar.gz      an embedded database of three regions, after a forced failover
 #   journal     RELEASE-journal.tar.gz      three killed nodes whose last writes are only in their journals,
 #                                           and from f052d72b on in parked tails
@@ -51,6 +53,10 @@ has_merges() { has_indexes && [ "$release" != 6d7058cc ]; }
 # Reservations, the progress of streams, changed split keys and given-up keys came with 947b2bd7.
 # So did the ends of logs, which every archive has by itself.
 has_reservations() { has_merges && [ "$release" != f052d72b ]; }
+
+# The wait of a new database, keys of Data Protection, and a Key as a unique value came with ec070039.
+# So did the sentence in the mark of a directory's owner, which every archive has by itself.
+has_awaited_nodes() { has_reservations && [ "$release" != 947b2bd7 ]; }
 
 # Requests and verbs go to this node from here on.
 ask_node() { export GRAINDB_ENDPOINT=http://127.0.0.1:$((port + $1)); }
@@ -464,6 +470,38 @@ END
     kept+=(/v1/kv/reserved)
 }
 
+# A key of Data Protection, with a text that it protects in the file login.protected, and the reservation of a Key.
+# The program of a release lacks GrainDb.DataProtection, so its source is compiled in, under the name that the client
+# shows its internals to.
+write_protection_and_reserved_key() {
+    mkdir protect
+    git -C "$here/../../.." archive "$release:src/DataProtection" | tar -x -C protect --wildcards '*.cs'
+    cat >protect/GrainDb.DataProtection.csproj <<END
+<Project Sdk="Microsoft.NET.Sdk.Web">
+  <PropertyGroup>
+    <TargetFramework>net10.0</TargetFramework><UseAppHost>false</UseAppHost>
+    <ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable>
+  </PropertyGroup>
+  <ItemGroup><Reference Include="$(dirname "$graindb")/GrainDb.Client.dll" /></ItemGroup>
+</Project>
+END
+    cat >protect/Program.cs <<'END'
+using GrainDb.Client;
+using Microsoft.AspNetCore.DataProtection;
+
+using var db = new GrainDbClient(args[0]);
+var services = new ServiceCollection().AddSingleton(db);
+services.AddDataProtection().SetApplicationName("archive").PersistKeysToGrainDb();
+File.WriteAllText(args[1], services.BuildServiceProvider().GetDataProtector("login").Protect("ada"));
+var badges = db.Keyspace<Badge>("reserved").WithUnique("holder", "badges/", [badge => badge.Holder]);
+await badges.PutAsync("badges/1", new Badge("users/ada"));
+record Badge(Key Holder);
+END
+    dotnet run --project protect --disable-build-servers -- "$GRAINDB_ENDPOINT;Key=$GRAINDB_KEY;Timeout=60" \
+        "$PWD/login.protected" >protect.log 2>&1 || fail "the release's Data Protection"
+    kept+=('/v1/kv/data-protection?prefix=data-protection/elements/')
+}
+
 # The auditor has taken three events that still wait for the absentee, whose class only the first silo has.
 write_progress_of_stream() {
     local silo=(Faults=true Subscribers=true Node=c Orleans:ServiceId=progress Orleans:ClusterId=progress)
@@ -545,6 +583,7 @@ everything() {
         write_reservation
         write_progress_of_stream
     fi
+    if has_awaited_nodes; then write_protection_and_reserved_key; fi
     if has_merges; then
         write_wide_index
         write_deleted_commit
@@ -603,18 +642,34 @@ everything() {
     done
     sleep 2
     end KILL node1 node2
-    pack '' answers.jsonl ./*.key ./*.lease ./*.ended ./*.query ./*.page ./*.cursor ./pointed.* data
+    pack '' answers.jsonl ./*.key ./*.lease ./*.ended ./*.query ./*.page ./*.cursor ./pointed.* \
+        ./*.protected data
+}
+
+start_founder() { # option of init...
+    "$graindb" init --data data "$@"
+    mv data/join.token data/admin.key .
+    jq -er .record.authority.key data/founding >authority.key # with which a test prolongs the certificates
+    use_admin_key
+    start_node eu1 1 --region eu --advertise "$host" --cluster-port $((port + 31))
 }
 
 membership() {
     # The nodes remember each other's addresses, and call them when a test starts them. No test listens at this one.
     local host=127.54.68.1
     local join=(--join "$host:$((port + 31))" --token-file join.token)
-    "$graindb" init --data data
-    mv data/join.token data/admin.key .
-    jq -er .record.authority.key data/founding >authority.key # with which a test prolongs the certificates
-    use_admin_key
-    start_node eu1 1 --region eu --advertise $host --cluster-port $((port + 31))
+    if has_awaited_nodes; then
+        start_founder --nodes 3
+        await_ready eu1 1
+        ask_node 1
+        text 503 PUT /v1/kv/default/early 'before the copies'
+        end KILL eu1
+        pack -waiting admin.key authority.key data
+        rm -r data
+        start_founder --nodes 3
+    else
+        start_founder
+    fi
     start_node eu2 2 --region eu --advertise $host --cluster-port $((port + 32)) "${join[@]}"
     start_node eu3 3 --region eu --advertise $host --cluster-port $((port + 33)) "${join[@]}"
     start_node us1 4 --region us --advertise $host --cluster-port $((port + 34)) "${join[@]}"
@@ -623,6 +678,7 @@ membership() {
     await answers /v1/ranges \
         'all(.ranges[]; .leader == "us1" or ([.replicas[].node | select(. != "us1")] | length) == 3)'
     await_operations
+    if has_awaited_nodes; then await call /v1/kv/default/first -f -X PUT -d 'after the wait'; fi
 
     json 201 PUT /v1/keyspaces/near '{"partitions":1,"retention":"365d","regions":{"home":"us"}}'
     json 201 PUT /v1/keyspaces/far '{"partitions":1,"retention":"365d","regions":{"home":"eu","readers":["us"]}}'
