@@ -56,7 +56,6 @@ public static class GrainDbNode
             new PinnedGrainDirectory(services.GetRequiredService<LiveNodes>())
         );
         var services = silo.Services;
-        services.PostConfigure<LoggerFilterOptions>(FormerLogCategories.Apply);
         AddClock(services);
         services.TryAddSingleton<IWalFileSystem>(provider => new MeteredFileSystem(
             new NativeFileSystem(),

@@ -64,9 +64,9 @@ internal static class LocalClaims
         // A commit without writes tells the queue that the turn was used.
         async ValueTask<Failure?> ReleaseAsync(TransactionId id) =>
             cancellationToken.IsCancellationRequested
-                ? await node.Transactions.RollbackAsync(id, node.Timeout, CancellationToken.None)
+                ? await node.Transactions.RollbackAsync(id, apiKeyId: null, node.Timeout, CancellationToken.None)
                 : (
-                    await node.Transactions.CommitAsync(id, idempotency: null, node.Timeout, CancellationToken.None)
+                    await node.Transactions.CommitAsync(id, apiKeyId: null, idempotency: null, node.Timeout, CancellationToken.None)
                 ).Failure;
     }
 }

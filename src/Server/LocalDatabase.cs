@@ -78,7 +78,7 @@ public sealed class LocalDatabase
         try
         {
             await _node.RunAsync(
-                async () => await _node.Keyspaces.CreateAsync(keyspace, cancellationToken),
+                async () => await _node.Keyspaces.CreateAsync(keyspace, idempotency: null, cancellationToken),
                 cancellationToken
             );
         }
@@ -120,7 +120,7 @@ public sealed class LocalDatabase
         keys.Sort((left, right) => left.AsSpan().SequenceCompareTo(right));
         var patch = new KeyspacePatch(Retention: null) { SplitKeys = keys };
         await _node.RunAsync(
-            async () => await _node.Keyspaces.UpdateAsync(name, patch, cancellationToken),
+            async () => await _node.Keyspaces.UpdateAsync(name, patch, idempotency: null, cancellationToken),
             cancellationToken
         );
     }
@@ -131,7 +131,7 @@ public sealed class LocalDatabase
     {
         ArgumentNullException.ThrowIfNull(name);
         KeyspaceBinder.CheckName(name);
-        await _node.RunAsync(async () => await _node.Keyspaces.DeleteAsync(name, cancellationToken), cancellationToken);
+        await _node.RunAsync(async () => await _node.Keyspaces.DeleteAsync(name, idempotency: null, cancellationToken), cancellationToken);
     }
 
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.

@@ -166,7 +166,7 @@ public sealed class LocalTransaction
             NodeAccess.Require(
                 await node.RunAsync(
                     async () =>
-                        await node.Transactions.CommitAsync(id, idempotency: null, node.Timeout, cancellationToken),
+                        await node.Transactions.CommitAsync(id, apiKeyId: null, idempotency: null, node.Timeout, cancellationToken),
                     cancellationToken
                 )
             );
@@ -187,7 +187,7 @@ public sealed class LocalTransaction
         // If the rollback fails, the transaction expires without a commit.
         Task RollBackAsync() =>
             node.RunAsync(
-                async () => await node.Transactions.RollbackAsync(id, node.Timeout, CancellationToken.None),
+                async () => await node.Transactions.RollbackAsync(id, apiKeyId: null, node.Timeout, CancellationToken.None),
                 CancellationToken.None
             );
     }

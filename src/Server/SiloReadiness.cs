@@ -37,7 +37,7 @@ internal sealed partial class SiloReadiness(
     }
 
     public async Task<string?> WhyNotAsync(CancellationToken cancellationToken) =>
-        await cluster.GetReadinessAsync(cancellationToken) ?? (LacksRestore ? Waiting : null);
+        await cluster.GetReadinessAsync(readsSuffice: false, cancellationToken) ?? (LacksRestore ? Waiting : null);
 
     [LoggerMessage(2211, LogLevel.Warning, Waiting)]
     private static partial void LogWaiting(ILogger logger);

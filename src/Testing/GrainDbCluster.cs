@@ -381,7 +381,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     private static Task<string?> WhyNotReadyAsync(ClusterNode node) =>
-        node.Silo.ServiceProvider.GetRequiredService<IClusterView>().GetReadinessAsync(CancellationToken.None);
+        node.Silo.ServiceProvider.GetRequiredService<IClusterView>().GetReadinessAsync(readsSuffice: false, CancellationToken.None);
 
     private static async Task<bool> ReachesAsync(ClusterNode node, ClusterNode other)
     {

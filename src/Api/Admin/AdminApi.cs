@@ -60,7 +60,7 @@ internal sealed class AdminApi(IClusterView cluster, ApiOptions options)
     {
         QueryParameters.Read(context);
         using var deadline = Deadline.StartLong(context);
-        var pending = await cluster.CollectGarbageAndListPendingAsync(deadline.Token);
+        var pending = await cluster.CollectGarbageAsync(deadline.Token);
         return TypedResults.Accepted(
             (string?)null,
             new GarbageCollected(Collected: true) { Pending = [.. pending.Select(range => range.Value)] }

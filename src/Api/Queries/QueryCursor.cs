@@ -16,7 +16,7 @@ namespace GrainDb.Api.Queries;
 /// <code>
 /// offset  bytes  field
 ///      0      1  kind: 0x51, and a bit for each flag of the position
-///      1      8  hash of the query without its limit; after 0.4.0 also without its bounds and defaults
+///      1      8  hash of the query without its limit, its bounds and its defaults
 ///      9      8  read timestamp
 ///     17      8  snapshot of the entries; zero for a scan
 ///     25     16  id of the index; zero for a scan
@@ -32,12 +32,15 @@ internal static class QueryCursor
     private const int HeaderLength = 41;
     private const int MaxResumeKey = 2 * KeyLimits.MaxKeyBytes;
 
-    /// <summary>Only a node of 0.5.0 sets <see cref="Narrow"/>. Further pages could miss values too.</summary>
-    private static Failure BegunOnNarrowIndex =>
+    /// <summary>
+    /// Cursors of 0.4.0 lack <see cref="After040"/>, and are positions in other plans. Those of 0.5.0 have
+    /// <see cref="Narrow"/> if their index still lacked entries, so that their pages can miss values.
+    /// </summary>
+    private static Failure OfEarlierRelease =>
         Failure.NotApplied(
             ErrorCode.SnapshotTooOld,
-            "a node of 0.5.0 began this query on an index of 0.4.0 that still lacked entries, so its pages can miss "
-                + "values; start again without a cursor"
+            "a node of 0.4.0 or 0.5.0 began this query, and further pages could miss values; "
+                + "start again without a cursor"
         );
 
     /// <summary>Null after the last page.</summary>
@@ -46,8 +49,8 @@ internal static class QueryCursor
         if (position is null)
             return null;
         Span<byte> header = stackalloc byte[HeaderLength];
-        header[0] = (byte)(Kind | (position.IsOf040 ? 0 : After040) | (position.IsSorted ? Sorted : 0));
-        Hash(query, position.IsOf040).CopyTo(header[1..]);
+        header[0] = (byte)(Kind | After040 | (position.IsSorted ? Sorted : 0));
+        Hash(query).CopyTo(header[1..]);
         BinaryPrimitives.WriteUInt64BigEndian(header[9..], position.ReadTimestamp.Value);
         BinaryPrimitives.WriteUInt64BigEndian(header[17..], position.EntriesAt.Value);
         position.Index.ToByteArray(bigEndian: true).CopyTo(header[25..]);
@@ -61,14 +64,13 @@ internal static class QueryCursor
             || (body[0] & ~(After040 | Sorted | Narrow)) != Kind
         )
             throw ScanCursor.Malformed();
-        var isOf040 = (body[0] & After040) == 0;
-        if (!body[1..9].SequenceEqual(Hash(query, isOf040)))
+        if ((body[0] & (After040 | Narrow)) != After040)
+            throw new GrainDbException(OfEarlierRelease);
+        if (!body[1..9].SequenceEqual(Hash(query)))
             throw BadInput.Request(
                 "The cursor belongs to another query. Repeat the prefix, conditions and order of the first page, "
                     + "or start again without a cursor."
             );
-        if ((body[0] & Narrow) != 0)
-            throw new GrainDbException(BegunOnNarrowIndex);
         return new(
             new(BinaryPrimitives.ReadUInt64BigEndian(body[9..])),
             body[HeaderLength..].ToArray(),
@@ -76,12 +78,11 @@ internal static class QueryCursor
             new(BinaryPrimitives.ReadUInt64BigEndian(body[17..]))
         )
         {
-            IsOf040 = isOf040,
             IsSorted = (body[0] & Sorted) != 0,
         };
     }
 
-    private static byte[] Hash(QueryRequest query, bool isOf040)
+    private static byte[] Hash(QueryRequest query)
     {
         var text = new StringBuilder($"{query.Keyspace} {query.KeysOnly} {query.CountOnly} {query.AsOf} ");
         text.AppendJoin(' ', Convert.ToHexString(query.Prefix), Convert.ToHexString(query.Suffix));
@@ -89,7 +90,7 @@ internal static class QueryCursor
         foreach (var json in parts.Take((query.GroupBy ?? query.Sum) is null ? 2 : parts.Length))
         {
             using var document = json is null ? null : JsonDocument.Parse(json);
-            Append(text, document?.RootElement ?? default, isOf040);
+            Append(text, document?.RootElement ?? default);
         }
 
         return SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString()))[..8];
@@ -98,7 +99,7 @@ internal static class QueryCursor
     /// <summary>
     /// Leaves out white space and the order of members, which a client may write differently each time.
     /// </summary>
-    private static void Append(StringBuilder text, JsonElement json, bool isOf040)
+    private static void Append(StringBuilder text, JsonElement json)
     {
         text.Append('(');
         if (json.ValueKind == JsonValueKind.Object)
@@ -106,14 +107,13 @@ internal static class QueryCursor
             foreach (var member in json.EnumerateObject().OrderBy(NameOf, StringComparer.Ordinal))
                 Append(
                     text.Append(NameOf(member)),
-                    isOf040 || !MayMove(NameOf(member)) ? member.Value : default,
-                    isOf040
+                    MayMove(NameOf(member)) ? default : member.Value
                 );
         }
         else if (json.ValueKind == JsonValueKind.Array)
         {
             foreach (var element in json.EnumerateArray())
-                Append(text, element, isOf040);
+                Append(text, element);
         }
         else if (json.ValueKind != JsonValueKind.Undefined)
             text.Append(json.GetRawText());

@@ -87,12 +87,6 @@ public sealed record SagaDefinition(string Name, int Version, IReadOnlyList<Saga
             ),
         ];
 
-    /// <summary>Returns a path that needs <see cref="SagaState.HasExtendedPaths"/>; null if there is none.</summary>
-    public string? FindExtendedPath() =>
-        Steps
-            .SelectMany(step => SagaTemplate.Texts(step.Input))
-            .FirstOrDefault(text => SagaPath.Of(text)?.IsExtendedIn(this) ?? false);
-
     /// <summary>
     /// Returns the first and last position of the steps that run in parallel with the one at <paramref name="index"/>.
     /// </summary>

@@ -71,18 +71,6 @@ internal sealed class SagaPath
             : null;
     }
 
-    /// <summary>Whether it has an index, or names a step or an awaited signal of the definition with a dot.</summary>
-    public bool IsExtendedIn(SagaDefinition definition) =>
-        Array.Exists(_segments, segment => segment.Indexes.Length > 0)
-        || (
-            Root.Text is Steps or Signals
-            && Sources()
-                .Skip(1)
-                .Any(source =>
-                    definition.Steps.Any(step => source.Name == (Root.Text == Steps ? step.Name : step.WaitFor))
-                )
-        );
-
     public bool MayRead(string signal) => Root.Text == Signals && Sources().Any(source => source.Name == signal);
 
     /// <summary>Returns the value; undefined if it is missing.</summary>

@@ -53,23 +53,12 @@ public sealed class SagaProposal
     /// <summary>The definition with which the request may start a saga; otherwise null.</summary>
     internal SagaDefinition? Starts { get; private init; }
 
-    /// <summary>Starts a saga without <see cref="SagaState.HasExtendedPaths"/>.</summary>
-    public static SagaProposal Start(
-        string id,
-        SagaDefinition definition,
-        bool isVersionFixed,
-        JsonElement input,
-        string? traceParent,
-        Action<SagaVerdict> done
-    ) => Start(id, definition, isVersionFixed, input, traceParent, hasExtendedPaths: false, done);
-
     /// <summary>Starts the saga. If it was already started with the same input, nothing happens.</summary>
     /// <param name="id">Its id.</param>
     /// <param name="definition">The definition for a new saga.</param>
     /// <param name="isVersionFixed">Whether an existing saga on another version is a conflict.</param>
     /// <param name="input">The saga's input.</param>
     /// <param name="traceParent">The trace of the request; null for none.</param>
-    /// <param name="hasExtendedPaths">Whether a new saga gets <see cref="SagaState.HasExtendedPaths"/>.</param>
     /// <param name="done">Called once with the decision.</param>
     public static SagaProposal Start(
         string id,
@@ -77,19 +66,6 @@ public sealed class SagaProposal
         bool isVersionFixed,
         JsonElement input,
         string? traceParent,
-        bool hasExtendedPaths,
-        Action<SagaVerdict> done
-    ) => Start(id, definition, isVersionFixed, input, traceParent, hasExtendedPaths, sendsOutputs: false, done);
-
-    /// <summary>Also says whether a new saga gets <see cref="SagaState.SendsOutputs"/>.</summary>
-    internal static SagaProposal Start(
-        string id,
-        SagaDefinition definition,
-        bool isVersionFixed,
-        JsonElement input,
-        string? traceParent,
-        bool hasExtendedPaths,
-        bool sendsOutputs,
         Action<SagaVerdict> done
     )
     {
@@ -103,8 +79,8 @@ public sealed class SagaProposal
                     new SagaEvent.Started(now, id, definition.Name, definition.Version, input)
                     {
                         TraceParent = traceParent,
-                        HasExtendedPaths = hasExtendedPaths,
-                        SendsOutputs = sendsOutputs,
+                        HasExtendedPaths = true,
+                        SendsOutputs = true,
                     }
                 );
             return

@@ -24,12 +24,6 @@ internal sealed class TransactionStore(
 
     public Task<TransactionView?> FindAsync(
         TransactionId transaction,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) => FindAsync(transaction, apiKeyId: null, timeout, cancellationToken);
-
-    public Task<TransactionView?> FindAsync(
-        TransactionId transaction,
         string? apiKeyId,
         TimeSpan timeout,
         CancellationToken cancellationToken
@@ -103,13 +97,6 @@ internal sealed class TransactionStore(
 
     public Task<CommitResult> CommitAsync(
         TransactionId transaction,
-        IdempotencyStamp? idempotency,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) => CommitAsync(transaction, apiKeyId: null, idempotency, timeout, cancellationToken);
-
-    public Task<CommitResult> CommitAsync(
-        TransactionId transaction,
         string? apiKeyId,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
@@ -128,12 +115,6 @@ internal sealed class TransactionStore(
         var left = await bulk.WaitForIndexesAsync(writes, timeout, cancellationToken);
         return await outcomes.CommitAsync(transaction, apiKeyId, [.. writes], idempotency, left, cancellationToken);
     }
-
-    public Task<Failure?> RollbackAsync(
-        TransactionId transaction,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) => RollbackAsync(transaction, apiKeyId: null, timeout, cancellationToken);
 
     public Task<Failure?> RollbackAsync(
         TransactionId transaction,

@@ -36,9 +36,6 @@ internal sealed partial class HealthMonitor(
 
     public void Observe(HealthInput input) => Step(input);
 
-    public bool IsSuspected(SiloAddress silo) =>
-        View.Nodes.Values.Any(verdict => verdict.IsSuspected && verdict.Instance == silo.ToParsableString());
-
     protected override async Task RoundAsync(CancellationToken stopping)
     {
         foreach (var ping in Step(new HealthInput.PingRound()))

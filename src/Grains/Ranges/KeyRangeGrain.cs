@@ -54,12 +54,6 @@ internal sealed class KeyRangeGrain(
             elections.AskToCampaign(Range, target, ElectionReason.Operator);
     }
 
-    public Task WakeAsync()
-    {
-        elections.Demand(Range, ElectionReason.Remote);
-        return Task.CompletedTask;
-    }
-
     public async Task<Lsn> CheckpointAsync() => await (await FindLeaderAsync(ElectionReason.Request)).CheckpointAsync();
 
     public async Task<Timestamp> CollectGarbageAsync() =>
@@ -81,12 +75,12 @@ internal sealed class KeyRangeGrain(
         }
         catch (Exception exception) when (exception is LeaderReplacedException or NoNodeException)
         {
-            throw ToReleased(exception);
+            throw ToPortable(exception);
         }
     }
 
-    /// <summary>Orleans clients and older nodes cannot read the engine's exceptions.</summary>
-    private Exception ToReleased(Exception exception) =>
+    /// <summary>The engine's exceptions have no serializer, so they cannot travel to the caller.</summary>
+    private Exception ToPortable(Exception exception) =>
         exception is NoNodeException
             ? new PlacementUnavailableException(exception.Message)
             : new TimeoutException($"the leader of range {Range} was replaced");
@@ -103,7 +97,7 @@ internal sealed class KeyRangeGrain(
         }
         catch (NoNodeException exception)
         {
-            throw ToReleased(exception);
+            throw ToPortable(exception);
         }
     }
 }

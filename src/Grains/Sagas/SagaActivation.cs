@@ -165,8 +165,6 @@ internal sealed class SagaActivation(
                     start.Version is not null && !start.IsSameOnAnyVersion,
                     input,
                     start.TraceParent,
-                    hasExtendedPaths: true,
-                    sendsOutputs: true,
                     done
                 ),
             budget.Left

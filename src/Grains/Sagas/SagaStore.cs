@@ -31,8 +31,6 @@ internal sealed class SagaStore(
     /// <summary>Far below the time in which Orleans expects an answer.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
-    public bool AllNodesKnowBothKeyForms => true;
-
     public string? OwnRegion => homes.OwnRegion;
 
     public async Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout, CancellationToken cancellationToken)

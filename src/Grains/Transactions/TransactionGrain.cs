@@ -10,8 +10,8 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
-/// The released address of a transaction, for programs and for other regions. It passes each call on. It stays
-/// activated while this node has the transaction, so that the directory leads here.
+/// The address of a transaction for the nodes of other regions. It passes each call on. It stays activated while this
+/// node has the transaction, so that the directory leads here.
 /// </summary>
 [PreferLocalPlacement]
 [GrainType(GrainTypes.Transaction)]
@@ -27,7 +27,6 @@ internal sealed class TransactionGrain(Coordinators coordinators, OpenTransactio
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private TransactionId _id;
-    private TransactionBegun? _begun;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -39,12 +38,6 @@ internal sealed class TransactionGrain(Coordinators coordinators, OpenTransactio
         );
         return Task.CompletedTask;
     }
-
-    /// <remarks>An id with a region has few random bits, so a second begin may be that of another node.</remarks>
-    public async Task<TransactionBegun> BeginAsync(TransactionOptions options) =>
-        _id.IsNone ? await KeepAliveAsync()
-        : _begun is { Failure: null } && TransactionOrigin.PlaceOf(_id) is null ? _begun
-        : _begun = await Task.Run(() => open.Begin(_id, options));
 
     public Task<TransactionView?> FindAsync() => AskAsync<TransactionView?>(new(_id, CoordinatorVerb.Find), Timeout);
 

@@ -53,7 +53,7 @@ public interface IBackups
     Task<BackupList> ListAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns null if the cluster has no schedule, and has never tried a backup.</summary>
-    BackupStatus? GetStatus() => null;
+    BackupStatus? GetStatus();
 
     /// <summary>Returns a job of any node; null if there is none, or it ended long ago.</summary>
     Task<BackupJob?> GetJobAsync(string id, CancellationToken cancellationToken);

@@ -42,7 +42,7 @@ public interface IEventualReplicaGrain : IGrainWithStringKey
 
     /// <summary>Returns a page of all states, for a backup.</summary>
     [Alias("export"), ResponseTimeout("00:00:05")]
-    Task<StatesPage> ExportAsync(StatesExport request) => throw new NotSupportedException();
+    Task<StatesPage> ExportAsync(StatesExport request);
 
     /// <summary>
     /// Carries out a step of a garbage collection round. The replica stores it durably before it answers.

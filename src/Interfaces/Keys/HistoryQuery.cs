@@ -9,15 +9,4 @@ public readonly record struct HistoryQuery(Timestamp Before, int Limit)
 {
     /// <summary>The newest versions, as many as one page can have.</summary>
     public static readonly HistoryQuery First = new(Timestamp.Zero, KeyLimits.MaxHistoryVersions);
-
-    /// <summary>
-    /// Cuts the page out of an answer that has the newest versions, for stores and nodes without paging.
-    /// </summary>
-    public HistoryResult CutFrom(HistoryResult newest)
-    {
-        ArgumentNullException.ThrowIfNull(newest);
-        var before = Before;
-        var left = newest.Versions.Where(version => before.IsZero || version.Version < before).ToList();
-        return newest with { Versions = [.. left.Take(Limit)], HasMore = left.Count > Limit };
-    }
 }

@@ -58,34 +58,17 @@ public interface IKeyValueStore
         CancellationToken cancellationToken
     );
 
-    /// <summary>
-    /// Reads the newest retained versions of a key, at most <see cref="KeyLimits.MaxHistoryVersions"/>.
-    /// </summary>
-    /// <param name="keyspace">Name of the keyspace.</param>
-    /// <param name="key">The user's key.</param>
-    /// <param name="timeout">Limit for the whole operation.</param>
-    /// <param name="cancellationToken">The caller gave up.</param>
-    ValueTask<HistoryResult> HistoryAsync(
-        string keyspace,
-        ReadOnlyMemory<byte> key,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    );
-
-    /// <summary>
-    /// Reads a page of the retained versions of a key. A store that does not override this pages through the newest
-    /// versions only.
-    /// </summary>
+    /// <summary>Reads a page of the retained versions of a key.</summary>
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="key">The user's key.</param>
     /// <param name="query">Which versions.</param>
     /// <param name="timeout">Limit for the whole operation.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
-    async ValueTask<HistoryResult> HistoryAsync(
+    ValueTask<HistoryResult> HistoryAsync(
         string keyspace,
         ReadOnlyMemory<byte> key,
         HistoryQuery query,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => query.CutFrom(await HistoryAsync(keyspace, key, timeout, cancellationToken));
+    );
 }

@@ -73,7 +73,7 @@ public interface IKeyspaceCatalog
     );
 
     /// <summary>Whether a creation would only repeat the configuration of a keyspace that exists.</summary>
-    bool Repeats(KeyspaceDescriptor requested, KeyspaceDescriptor existing) => false;
+    bool Repeats(KeyspaceDescriptor requested, KeyspaceDescriptor existing);
 
     /// <summary>Changes retention, default isolation, replication factor, regions, split keys or backups.</summary>
     /// <param name="name">The keyspace.</param>
@@ -101,24 +101,12 @@ public interface IKeyspaceCatalog
     /// Removes the keyspace without the last backup that a schedule would take of it. This also ends the wait of a
     /// keyspace that was removed before.
     /// </summary>
-    /// <inheritdoc cref="DeleteAsync(string, IdempotencyStamp?, CancellationToken)"/>
+    /// <inheritdoc cref="DeleteAsync"/>
     Task<KeyspaceChange> DeleteWithoutBackupAsync(
         string name,
         IdempotencyStamp? idempotency,
         CancellationToken cancellationToken
-    ) => DeleteAsync(name, idempotency, cancellationToken);
-
-    /// <inheritdoc cref="CreateAsync(KeyspaceDescriptor, IdempotencyStamp?, CancellationToken)"/>
-    Task<KeyspaceChange> CreateAsync(KeyspaceDescriptor keyspace, CancellationToken cancellationToken) =>
-        CreateAsync(keyspace, idempotency: null, cancellationToken);
-
-    /// <inheritdoc cref="UpdateAsync(string, KeyspacePatch, IdempotencyStamp?, CancellationToken)"/>
-    Task<KeyspaceChange> UpdateAsync(string name, KeyspacePatch patch, CancellationToken cancellationToken) =>
-        UpdateAsync(name, patch, idempotency: null, cancellationToken);
-
-    /// <inheritdoc cref="DeleteAsync(string, IdempotencyStamp?, CancellationToken)"/>
-    Task<KeyspaceChange> DeleteAsync(string name, CancellationToken cancellationToken) =>
-        DeleteAsync(name, idempotency: null, cancellationToken);
+    );
 }
 
 /// <summary>Bounds of keyspaces.</summary>

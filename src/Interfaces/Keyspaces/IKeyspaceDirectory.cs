@@ -21,12 +21,12 @@ public interface IKeyspaceDirectory
 
     /// <summary>Returns a keyspace's ranges from this node's copy of the catalog; null if that has none.</summary>
     /// <param name="name">Its name.</param>
-    KeyspaceLayout? FindLayout(string name) => null;
+    KeyspaceLayout? FindLayout(string name);
 
     /// <summary>
     /// Returns the answer to a repeated write if a keyspace of this name was deleted so recently that it may have taken
     /// the write's idempotency key with it; otherwise null.
     /// </summary>
     /// <param name="name">The name of the keyspace that the write has not found.</param>
-    Errors.Failure? FindLostKeys(string name) => null;
+    Errors.Failure? FindLostKeys(string name);
 }

@@ -43,7 +43,7 @@ public interface ILeaseStore
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => GrantAsync(timeToLive, idempotency, timeout, cancellationToken);
+    );
 
     /// <summary>Lets a lease live for its time to live from now. It is safe to repeat.</summary>
     Task<LeaseResult> RenewAsync(string id, TimeSpan timeout, CancellationToken cancellationToken);
@@ -58,7 +58,7 @@ public interface ILeaseStore
         Timestamp version,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => RenewAsync(id, timeout, cancellationToken);
+    );
 
     /// <summary>Reads a lease with its keys.</summary>
     Task<LeaseResult> FindAsync(string id, TimeSpan timeout, CancellationToken cancellationToken);

@@ -22,13 +22,10 @@ public static class LeaseId
 
     private static readonly SearchValues<char> Hex = SearchValues.Create("0123456789abcdef");
 
-    /// <summary>Draws an id that nobody can guess.</summary>
+    /// <summary>Makes an id.</summary>
     /// <param name="region">The region that it names; null for none.</param>
     /// <param name="timeToLive">Within the bounds of <see cref="LeaseLimits"/>. It is rounded up.</param>
-    public static string New(string? region, TimeSpan timeToLive) =>
-        New(region, timeToLive, BitConverter.ToUInt128(RandomNumberGenerator.GetBytes(16)));
-
-    /// <summary>The same from random bits that nobody can guess.</summary>
+    /// <param name="secret">Random bits that nobody can guess.</param>
     internal static string New(string? region, TimeSpan timeToLive, UInt128 secret) =>
         SagaId.In(
             region,

@@ -60,10 +60,7 @@ public interface IClusterView
     /// <param name="key">The user's key with which the new range begins; null for the middle.</param>
     /// <param name="cancellationToken">The caller gave up. What has begun is finished.</param>
     /// <returns>The new range.</returns>
-    Task<RangeDescriptor> SplitAsync(RangeId range, ReadOnlyMemory<byte>? key, CancellationToken cancellationToken) =>
-        throw new Errors.GrainDbException(
-            Errors.Failure.NotApplied(Errors.ErrorCode.Unavailable, "this view cannot split ranges")
-        );
+    Task<RangeDescriptor> SplitAsync(RangeId range, ReadOnlyMemory<byte>? key, CancellationToken cancellationToken);
 
     /// <summary>Writes a checkpoint of one range now.</summary>
     Task CheckpointAsync(RangeId range, CancellationToken cancellationToken);
@@ -71,55 +68,36 @@ public interface IClusterView
     /// <summary>Opens the replicas of a few ranges on all their nodes, because an idle one hides its damage.</summary>
     /// <param name="from">The lowest id of those ranges.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
-    Task<ReplicaCheck> CheckReplicasAsync(RangeId from, CancellationToken cancellationToken) =>
-        throw new Errors.GrainDbException(
-            Errors.Failure.NotApplied(Errors.ErrorCode.Unavailable, "this view cannot check replicas")
-        );
+    Task<ReplicaCheck> CheckReplicasAsync(RangeId from, CancellationToken cancellationToken);
 
     /// <summary>Lets clients write to a new database that still waits for its nodes or its copies.</summary>
-    Task AllowWritesAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <summary>Collects garbage of all ranges now instead of at the next scheduled time.</summary>
-    Task CollectGarbageAsync(CancellationToken cancellationToken);
+    Task AllowWritesAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Does the same, and returns the strong ranges that may still have versions from before their retention: those
-    /// without a leader in memory, and those that had to keep such versions. A view that cannot tell returns all
-    /// ranges.
+    /// Collects garbage of all ranges now instead of at the next scheduled time. Returns the strong ranges that may
+    /// still have versions from before their retention: those without a leader in memory, and those that had to keep
+    /// such versions.
     /// </summary>
-    async Task<IReadOnlyList<RangeId>> CollectGarbageAndListPendingAsync(CancellationToken cancellationToken)
-    {
-        await CollectGarbageAsync(cancellationToken);
-        var ranges = await GetRangesAsync(null, unhealthyOnly: false, cancellationToken);
-        return [.. ranges.Select(range => range.Descriptor.Id)];
-    }
+    Task<IReadOnlyList<RangeId>> CollectGarbageAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Null when this node is ready: its silo is active, its storage is healthy, and it reaches the catalog. Else
-    /// why not.
-    /// </summary>
-    Task<string?> GetReadinessAsync(CancellationToken cancellationToken);
-
-    /// <summary>
-    /// The same. With <paramref name="readsSuffice"/>, a node that only serves reads because its disk or its memory
+    /// why not. With <paramref name="readsSuffice"/>, a node that only serves reads because its disk or its memory
     /// is full is ready too.
     /// </summary>
-    Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) =>
-        GetReadinessAsync(cancellationToken);
+    Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken);
 
     /// <summary>
     /// Null when any one node may stop now: all nodes are up, and every range has its voters, which work and keep up.
     /// Else the first thing that is missing.
     /// </summary>
-    Task<string?> CheckNodeMayStopAsync(CancellationToken cancellationToken) =>
-        Task.FromResult<string?>("this view cannot tell");
+    Task<string?> CheckNodeMayStopAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Null from the moment in which this node's voters first had their data. Until then it names one that other nodes
     /// must still fill.
     /// </summary>
-    Task<string?> CheckCaughtUpAsync(CancellationToken cancellationToken) =>
-        Task.FromResult<string?>("this view cannot tell");
+    Task<string?> CheckCaughtUpAsync(CancellationToken cancellationToken);
 
     /// <summary>Completes when the node is ready for the first time.</summary>
     Task WaitUntilReadyAsync(CancellationToken cancellationToken);

@@ -30,11 +30,11 @@ public interface INodeGrain : IGrainWithStringKey
     /// </summary>
     /// <returns>Why there is no room; null if it is reserved.</returns>
     [Alias("reserve-room"), ResponseTimeout("00:00:05")]
-    Task<Failure?> ReserveRoomAsync(RoomRequest request) => throw new NotSupportedException();
+    Task<Failure?> ReserveRoomAsync(RoomRequest request);
 
     /// <summary>The copies that the node has refused in the last minute, and has not taken since.</summary>
     [Alias("refused-copies"), ResponseTimeout("00:00:02")]
-    Task<RefusedCopy[]> GetRefusedCopiesAsync() => throw new NotSupportedException();
+    Task<RefusedCopy[]> GetRefusedCopiesAsync();
 
     /// <summary>
     /// Stops a replica and deletes its files. The node remembers its id while the range exists, so that a late request
@@ -72,7 +72,7 @@ public interface INodeGrain : IGrainWithStringKey
     /// leader which was not retired serves nothing. Returns when the leases that they have granted are over.
     /// </summary>
     [Alias("freeze-replicas"), ResponseTimeout("00:00:05")]
-    Task FreezeReplicasAsync(RangeId[] ranges) => throw new NotSupportedException();
+    Task FreezeReplicasAsync(RangeId[] ranges);
 
     /// <summary>
     /// Asks the ranges that this node leads what they know of a transaction. The answer names the ranges that were
@@ -90,16 +90,11 @@ public interface INodeGrain : IGrainWithStringKey
 
     /// <summary>Does one of the two only in those of these ranges that this node leads.</summary>
     [Alias("search-transaction"), ResponseTimeout("00:00:05")]
-    Task<TransactionMemories> SearchTransactionAsync(TransactionId transaction, RangeId[] ranges, bool fences) =>
-        throw new NotSupportedException();
+    Task<TransactionMemories> SearchTransactionAsync(TransactionId transaction, RangeId[] ranges, bool fences);
 
     /// <summary>Whether this node has an interactive transaction, or is committing the transaction.</summary>
     [Alias("coordinates"), ResponseTimeout("00:00:05")]
-    Task<bool> CoordinatesAsync(TransactionId transaction) => throw new NotSupportedException();
-
-    /// <summary>Only nodes up to 0.3.0 called it. No node serves it any more.</summary>
-    [Alias("runs-saga"), ResponseTimeout("00:00:05")]
-    Task<bool> RunsSagaAsync(string id) => throw new NotSupportedException();
+    Task<bool> CoordinatesAsync(TransactionId transaction);
 
     /// <summary>
     /// Heartbeats of many leaders. For a replica that is not in memory it answers <see cref="AppendOutcome.Unable"/>,
@@ -109,11 +104,6 @@ public interface INodeGrain : IGrainWithStringKey
     /// <returns>One answer for each heartbeat, in the same order.</returns>
     [Alias("heartbeat"), ResponseTimeout("00:00:01")]
     Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats);
-
-    /// <summary>Appends with records, of several leaders. Only nodes of 0.3.0 called it, and none serves it.</summary>
-    /// <returns>One answer for each, in the same order; null for a replica that has not answered yet.</returns>
-    [Alias("append"), ResponseTimeout("00:00:01")]
-    Task<AppendAnswer?[]> AppendAsync(RangeHeartbeat[] appends) => throw new NotSupportedException();
 
     /// <summary>
     /// Stores a hint for a replica of another node. If it cannot, it durably notes that the replica needs a repair.
@@ -143,44 +133,43 @@ public interface INodeGrain : IGrainWithStringKey
     /// <summary>Opens this node's replicas of some ranges. Nodes before 0.7.0 lack it.</summary>
     /// <returns>Those that are not known to be sound.</returns>
     [Alias("check-replicas"), ResponseTimeout("00:00:45")]
-    Task<ReplicaProblem[]> CheckReplicasAsync(RangeId[] ranges) => throw new NotSupportedException();
+    Task<ReplicaProblem[]> CheckReplicasAsync(RangeId[] ranges);
 
     /// <summary>Tells the sizes of this node's replicas. Does not open idle ones.</summary>
     [Alias("measure"), ResponseTimeout("00:00:05")]
-    Task<ReplicaSize[]> MeasureAsync() => Task.FromResult<ReplicaSize[]>([]);
+    Task<ReplicaSize[]> MeasureAsync();
 
     /// <summary>
     /// Tells the snapshots of this node's readers of some ranges. Opens idle ones, and leaves out those without a
     /// complete snapshot.
     /// </summary>
     [Alias("survey-readers"), ResponseTimeout("00:01:00")]
-    Task<ReaderSnapshots[]> SurveyReadersAsync(ReaderSurvey survey) => throw new NotSupportedException();
+    Task<ReaderSnapshots[]> SurveyReadersAsync(ReaderSurvey survey);
 
     /// <summary>Tells what this node knows of the writes that a forced failover would lose.</summary>
     [Alias("survey-loss"), ResponseTimeout("00:01:00")]
-    Task<KnownLoss> SurveyLossAsync(LossSurvey survey) => throw new NotSupportedException();
+    Task<KnownLoss> SurveyLossAsync(LossSurvey survey);
 
     /// <summary>Tells what a replica has for a recovery; null if it is gone or damaged.</summary>
     [Alias("survey-remains"), ResponseTimeout("00:01:00")]
-    Task<ReplicaRemains?> SurveyRemainsAsync(RemainsSurvey survey) => throw new NotSupportedException();
+    Task<ReplicaRemains?> SurveyRemainsAsync(RemainsSurvey survey);
 
     /// <summary>
     /// Returns versions that another replica cannot read. Nodes before 0.4.0 lack it, and the next two.
     /// </summary>
     [Alias("read-gap"), ResponseTimeout("00:00:20")]
-    Task<GapPage> ReadGapAsync(GapRequest request) => throw new NotSupportedException();
+    Task<GapPage> ReadGapAsync(GapRequest request);
 
     /// <summary>
     /// Tells the damage of a replica that nothing can mend; null if it is not usable, or has not applied the record.
     /// </summary>
     [Alias("survey-damage"), ResponseTimeout("00:01:00")]
-    Task<ReplicaDamage?> SurveyDamageAsync(RangeId range, Guid replica, Lsn applied) =>
-        throw new NotSupportedException();
+    Task<ReplicaDamage?> SurveyDamageAsync(RangeId range, Guid replica, Lsn applied);
 
     /// <summary>Has a range's leader log that gaps are given up.</summary>
     /// <returns>Why they may not be; null if they are.</returns>
     [Alias("give-up"), ResponseTimeout("00:00:20")]
-    Task<Failure?> GiveUpAsync(RangeId range, KeyGap[] gaps) => throw new NotSupportedException();
+    Task<Failure?> GiveUpAsync(RangeId range, KeyGap[] gaps);
 
     /// <summary>
     /// Refreshes the node's view of the catalog. After it returns, the node acts on every change that was made
@@ -188,12 +177,12 @@ public interface INodeGrain : IGrainWithStringKey
     /// </summary>
     /// <exception cref="GrainDbException">The node cannot read the catalog.</exception>
     [Alias("refresh-view"), ResponseTimeout("00:00:05")]
-    Task RefreshViewAsync() => throw new NotSupportedException();
+    Task RefreshViewAsync();
 
     /// <summary>
     /// Returns the node's copy of the catalog if its view is newer than a version; otherwise null. For nodes of a
     /// region that is cut off.
     /// </summary>
     [Alias("copy-catalog"), ResponseTimeout("00:00:02")]
-    Task<byte[]?> CopyCatalogAsync(Keys.Timestamp above) => Task.FromResult<byte[]?>(null);
+    Task<byte[]?> CopyCatalogAsync(Keys.Timestamp above);
 }

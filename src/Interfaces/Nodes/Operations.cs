@@ -155,7 +155,7 @@ public interface IClusterTopology
         string keyspace,
         Keyspaces.KeyspacePatch patch,
         CancellationToken cancellationToken
-    ) => throw new NotSupportedException();
+    );
 
     /// <summary>Operations, the newest first: those that run, and the last that ended.</summary>
     Task<IReadOnlyList<OperationView>> GetOperationsAsync(CancellationToken cancellationToken);

@@ -56,9 +56,6 @@ internal sealed record QueryRequest(string Keyspace)
 /// <param name="EntriesAt">When the entries were those of the snapshot.</param>
 internal sealed record QueryPosition(Timestamp ReadTimestamp, byte[] ResumeKey, Guid Index, Timestamp EntriesAt)
 {
-    /// <summary>Whether the query began at or beside a node of 0.4.0, and so reads values as that does.</summary>
-    public bool IsOf040 { get; init; }
-
     /// <summary>Whether each page sorts the matches, because no index has their order.</summary>
     public bool IsSorted { get; init; }
 }

@@ -13,9 +13,9 @@ public sealed record ValueFilter(
     [property: Id(3)] int MaxKeys
 )
 {
-    /// <summary>False if its fields read values as release 0.4.0 does.</summary>
+    /// <summary>Always true, because nodes of 0.7.0 take false for the dialect of 0.4.0.</summary>
     [Id(4)]
-    public bool IsAfter040 { get; init; }
+    public bool IsAfter040 { get; init; } = true;
 
     /// <summary>Asks for a digest with the first positions of an order.</summary>
     [Id(5)]
@@ -29,7 +29,7 @@ public sealed record ValueFilter(
     [Id(7)]
     public byte[]? Sum { get; init; }
 
-    /// <summary>Asks for a digest with the entries of an index. Nodes before 0.7.0 must not get it.</summary>
+    /// <summary>Asks for a digest with the entries of an index.</summary>
     [Id(8)]
     public WantedEntries? Entries { get; init; }
 }

@@ -44,14 +44,14 @@ public interface IKeyRange
     /// Reads a page of versions for a backup. It waits for undecided transactions, as a scan at the same snapshot does.
     /// </summary>
     [Alias("export")]
-    ValueTask<ExportPage> ExportAsync(RangeExport request) => throw new NotSupportedException();
+    ValueTask<ExportPage> ExportAsync(RangeExport request);
 
     /// <summary>
     /// Adds versions of a backup to a range that clients cannot reach yet; returns when they are durable. Idempotent.
     /// </summary>
     /// <returns>Null on success.</returns>
     [Alias("import")]
-    ValueTask<Failure?> ImportAsync(RangeImport request) => throw new NotSupportedException();
+    ValueTask<Failure?> ImportAsync(RangeImport request);
 
     /// <summary>Prepares a part of a transaction. Idempotent by transaction.</summary>
     [Alias("prepare")]
@@ -99,15 +99,15 @@ public interface IKeyRange
     /// none. For a closed range, no later one can come.
     /// </summary>
     [Alias("last-commit")]
-    ValueTask<RangeDecision> FindLastCommitAsync() => throw new NotSupportedException();
+    ValueTask<RangeDecision> FindLastCommitAsync();
 
     /// <summary>Waits for a claim in the leader's queue, or releases one. The keys may lie in any range.</summary>
     [Alias("claim")]
-    ValueTask<ClaimResult> ClaimAsync(RangeClaim request) => throw new NotSupportedException();
+    ValueTask<ClaimResult> ClaimAsync(RangeClaim request);
 
     /// <summary>Asks the indexer that runs at the leader of an index's first range.</summary>
     [Alias("catch-up")]
-    ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request) => throw new NotSupportedException();
+    ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request);
 
     /// <summary>
     /// Checks that keys and intervals did not change. Null if so, else a
@@ -128,10 +128,6 @@ public interface IKeyRangeGrain : IGrainWithIntegerKey, IKeyRange
     /// <param name="node">A live node with a replica of the range.</param>
     [Alias("transfer-leader")]
     Task TransferLeaderAsync(string node);
-
-    /// <summary>If the range has no leader, asks a node to campaign; does not wait for the election.</summary>
-    [Alias("wake"), ResponseTimeout("00:00:10")]
-    Task WakeAsync();
 
     /// <summary>Writes a checkpoint now and returns the LSN up to which the log can be truncated.</summary>
     [Alias("checkpoint")]

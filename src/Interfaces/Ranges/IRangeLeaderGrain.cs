@@ -40,10 +40,10 @@ public interface IRangeLeaderGrain : IGrainWithStringKey, IKeyRange
     /// <inheritdoc cref="IKeyRangeGrain.CheckpointAsync"/>
     /// <remarks>Nodes before 0.3.0 lack it.</remarks>
     [Alias("checkpoint-here")]
-    Task<Replicas.Lsn> CheckpointAsync() => throw new NotSupportedException();
+    Task<Replicas.Lsn> CheckpointAsync();
 
     /// <inheritdoc cref="IKeyRangeGrain.CollectGarbageAsync"/>
     /// <remarks>Nodes before 0.3.0 lack it.</remarks>
     [Alias("collect-here")]
-    Task<Timestamp> CollectGarbageAsync() => throw new NotSupportedException();
+    Task<Timestamp> CollectGarbageAsync();
 }

@@ -26,8 +26,4 @@ public interface ISagaGrain : IGrainWithStringKey
     /// <summary>Continues the saga if it is not running.</summary>
     [Alias("wake")]
     Task WakeAsync();
-
-    /// <summary>Does nothing. A caller learns by it that its calls reach the grain.</summary>
-    [Alias("ping")]
-    Task PingAsync() => Task.CompletedTask;
 }

@@ -9,16 +9,10 @@ namespace GrainDb.Interfaces.Sagas;
 public interface ISagaStore
 {
     /// <summary>
-    /// Superseded, and not read: all nodes find a saga by both forms of its <c>Idempotency-Key</c>, with and without
-    /// quotes.
-    /// </summary>
-    bool AllNodesKnowBothKeyForms => false;
-
-    /// <summary>
     /// The region for ids that this node draws (<see cref="SagaId.In"/>); null if ids without a region are at home
     /// here, or no sagas are.
     /// </summary>
-    string? OwnRegion => null;
+    string? OwnRegion { get; }
 
     /// <summary>
     /// Starts a saga, once for its id. Repeated, it returns the same saga (<see cref="SagaAnswer.IsRepeated"/>). With
@@ -94,7 +88,7 @@ public interface ISagaStore
     );
 
     /// <summary>Whether storing this JSON would only repeat a definition that exists.</summary>
-    bool Repeats(ReadOnlyMemory<byte> requested, StoredSagaDefinition existing) => false;
+    bool Repeats(ReadOnlyMemory<byte> requested, StoredSagaDefinition existing);
 
     /// <summary>
     /// Reads a definition; fails with <see cref="Errors.ErrorCode.SagaDefinitionNotFound"/> when there is none.

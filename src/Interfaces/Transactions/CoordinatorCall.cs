@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Interfaces.Transactions;
 
-/// <summary>The methods of <see cref="ITransactionGrain"/> after the begin. Each has that method's answer.</summary>
+/// <summary>The methods of <see cref="ITransactionGrain"/>. Each has that method's answer.</summary>
 internal enum CoordinatorVerb : byte
 {
     Find,

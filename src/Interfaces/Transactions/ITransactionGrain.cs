@@ -11,10 +11,6 @@ namespace GrainDb.Interfaces.Transactions;
 [Alias("graindb.transaction")]
 public interface ITransactionGrain : IGrainWithStringKey
 {
-    /// <summary>Begins the transaction on the calling node.</summary>
-    [Alias("begin")]
-    Task<TransactionBegun> BeginAsync(TransactionOptions options);
-
     /// <summary>Returns its status; null when it did not begin here.</summary>
     [Alias("find")]
     Task<TransactionView?> FindAsync();
@@ -32,10 +28,8 @@ public interface ITransactionGrain : IGrainWithStringKey
     Task<Failure?> WriteAsync(string keyspace, KeyWrite write, TimeSpan timeout);
 
     /// <summary>Buffers a delete, and tells whether the key exists.</summary>
-    /// <remarks>The node's grain implements it. The body only lets released implementations compile and load.</remarks>
     [Alias("delete")]
-    Task<WriteResult> DeleteAsync(string keyspace, KeyWrite delete, TimeSpan timeout) =>
-        throw new NotSupportedException();
+    Task<WriteResult> DeleteAsync(string keyspace, KeyWrite delete, TimeSpan timeout);
 
     /// <summary>Commits.</summary>
     [Alias("commit")]

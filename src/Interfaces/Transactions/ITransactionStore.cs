@@ -106,11 +106,11 @@ public sealed record TransactionBegun : IFailable<TransactionBegun>
     [Id(3)]
     public DateTimeOffset ExpiresAt { get; init; }
 
-    /// <summary>Of a begin: whether all nodes know claims, and commits that bring writes.</summary>
+    /// <summary>Of a begin: always true. Clients of 0.7.0 send writes with a commit only after they saw it.</summary>
     [Id(4)]
     internal bool TakesWrites { get; init; }
 
-    /// <summary>Of a begin: always true. Released clients send the options of claims only after they saw it.</summary>
+    /// <summary>Of a begin: always true. Clients of 0.7.0 send the options of claims only after they saw it.</summary>
     [Id(5)]
     internal bool TakesClaimOptions { get; init; }
 
@@ -157,20 +157,15 @@ public interface ITransactionStore
     );
 
     /// <summary>
-    /// Finds the status of a transaction. Null when it never existed, or its outcome is no longer stored.
-    /// </summary>
-    Task<TransactionView?> FindAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken);
-
-    /// <summary>
-    /// The same for a request with an API key. Only ranges within the key's scopes are asked, and none if no API key
-    /// began the transaction.
+    /// Finds the status of a transaction. Null when it never existed, or its outcome is no longer stored. With an API
+    /// key, only ranges within the key's scopes are asked, and none if no API key began the transaction.
     /// </summary>
     Task<TransactionView?> FindAsync(
         TransactionId transaction,
         string? apiKeyId,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => FindAsync(transaction, timeout, cancellationToken);
+    );
 
     /// <summary>Reads a key at the transaction's snapshot, or its own write.</summary>
     ValueTask<ReadResult> ReadAsync(
@@ -211,41 +206,19 @@ public interface ITransactionStore
         KeyWrite delete,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => ReadAndDeleteAsync(this, transaction, keyspace, delete, timeout, cancellationToken);
-
-    /// <summary>Does what <see cref="DeleteAsync"/> does with two calls, each of which has the timeout.</summary>
-    static async ValueTask<WriteResult> ReadAndDeleteAsync(
-        ITransactionStore store,
-        TransactionId transaction,
-        string keyspace,
-        KeyWrite delete,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    )
-    {
-        ArgumentNullException.ThrowIfNull(store);
-        ArgumentNullException.ThrowIfNull(delete);
-        var read = await store.ReadAsync(transaction, keyspace, delete.Key, timeout, cancellationToken);
-        var failure = read.Failure ?? await store.WriteAsync(transaction, keyspace, delete, timeout, cancellationToken);
-        return failure is null ? new WriteResult { Existed = read.Found } : WriteResult.Failed(failure);
-    }
-
-    /// <summary>Commits. A repeated call returns the same result.</summary>
-    Task<CommitResult> CommitAsync(
-        TransactionId transaction,
-        IdempotencyStamp? idempotency,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
     );
 
-    /// <summary>The same for a request with an API key, whose scopes bound the search for a lost transaction.</summary>
+    /// <summary>
+    /// Commits. A repeated call returns the same result. The scopes of an API key bound the search for a lost
+    /// transaction.
+    /// </summary>
     Task<CommitResult> CommitAsync(
         TransactionId transaction,
         string? apiKeyId,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => CommitAsync(transaction, idempotency, timeout, cancellationToken);
+    );
 
     /// <summary>
     /// The same after some last puts and deletes. One that is refused aborts the transaction. A repeated call ignores
@@ -258,21 +231,18 @@ public interface ITransactionStore
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) =>
-        writes is []
-            ? CommitAsync(transaction, apiKeyId, idempotency, timeout, cancellationToken)
-            : throw new NotSupportedException();
+    );
 
-    /// <summary>Rolls back. Succeeds also if it is rolled back already. Returns null on success.</summary>
-    Task<Failure?> RollbackAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken);
-
-    /// <summary>The same for a request with an API key, whose scopes bound the search for a lost transaction.</summary>
+    /// <summary>
+    /// Rolls back. Succeeds also if it is rolled back already. Returns null on success. The scopes of an API key bound
+    /// the search for a lost transaction.
+    /// </summary>
     Task<Failure?> RollbackAsync(
         TransactionId transaction,
         string? apiKeyId,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => RollbackAsync(transaction, timeout, cancellationToken);
+    );
 
     /// <summary>Tells the transaction that its client is still active.</summary>
     Task<TransactionBegun> KeepAliveAsync(

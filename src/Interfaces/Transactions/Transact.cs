@@ -176,14 +176,7 @@ public sealed record RangeTransact(
     [property: Id(1)] TransactionId Transaction,
     [property: Id(2)] Timestamp Deadline,
     [property: Id(3)] long Generation
-)
-{
-    /// <summary>
-    /// Nodes of 0.3.0 give this to a request with increments, as its <see cref="TransactRequest.AsOf"/>. A leader takes
-    /// it for zero.
-    /// </summary>
-    public static readonly Timestamp KeepsExpiry = Timestamp.Max;
-}
+);
 
 /// <summary>The result of one read of a one-request transaction.</summary>
 [GenerateSerializer, Immutable, Alias("graindb.transact-found")]

@@ -39,20 +39,6 @@ public static class TransactAnswer
     private const byte Interval = 2;
 
     /// <summary>Encodes the results of a transaction.</summary>
-    /// <param name="reads">One per read, in order.</param>
-    /// <param name="increments">One entry per write, in order: the new value of an increment, else null.</param>
-    /// <param name="answer">
-    /// At most <see cref="TransactionLimits.MaxIdempotencyAnswerBytes"/>; empty when it does not fit.
-    /// </param>
-    /// <returns>Whether it fits.</returns>
-    public static bool TryEncode(IReadOnlyList<TransactFound> reads, IReadOnlyList<long?> increments, out byte[] answer)
-    {
-        ArgumentNullException.ThrowIfNull(reads);
-        ArgumentNullException.ThrowIfNull(increments);
-        return TryEncode(new TransactResult { Reads = reads, Increments = increments }, Plain, out answer);
-    }
-
-    /// <summary>Encodes the results of a transaction.</summary>
     /// <param name="result">The results.</param>
     /// <param name="withDetails">
     /// See <see cref="TransactRequest.StoresDetails"/>. Details that do not fit are left out.
@@ -109,19 +95,6 @@ public static class TransactAnswer
             return false;
         answer = stream.ToArray();
         return true;
-    }
-
-    /// <summary>Decodes the reads and increments of an answer.</summary>
-    /// <returns>False if the bytes are not a valid answer.</returns>
-    public static bool TryDecode(
-        ReadOnlyMemory<byte> answer,
-        out IReadOnlyList<TransactFound> reads,
-        out IReadOnlyList<long?> increments
-    )
-    {
-        var result = Decode(answer);
-        (reads, increments) = (result?.Reads ?? [], result?.Increments ?? []);
-        return result is not null;
     }
 
     /// <summary>Decodes an answer; null if the bytes are not a valid one.</summary>

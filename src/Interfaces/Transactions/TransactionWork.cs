@@ -134,9 +134,6 @@ public sealed record RangeCommit(
     /// <summary>The results of the other ranges, if the anchor must store the whole answer; otherwise null.</summary>
     [Id(4)]
     internal TransactResult? Found { get; init; }
-
-    /// <summary>The commit of a transaction that touches no other range.</summary>
-    public static RangeCommit Alone(TransactionWork work) => new(work, [], Timestamp.Zero);
 }
 
 /// <summary>Answer to <see cref="RangeCommit"/>.</summary>

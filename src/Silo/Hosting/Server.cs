@@ -195,11 +195,7 @@ internal sealed class Server : IAsyncDisposable
             return _regions is null
                 ? NodePlan.For(_options, _size)
                 : NodePlan.For((EmbeddedOptions)_options, _regions, _addresses);
-        _memberLogs = LoggerFactory.Create(logging =>
-        {
-            logging.AddProcessLogging(_options, _configuration, _start);
-            logging.Services.PostConfigure<LoggerFilterOptions>(FormerLogCategories.Apply);
-        });
+        _memberLogs = LoggerFactory.Create(logging => logging.AddProcessLogging(_options, _configuration, _start));
         var ownership = OwnershipOf(node.Name, node.NodeDirectory);
         _member = await GroupMember.StartAsync(node.Member, ownership, BootClock.OrSystem, _memberLogs, shutdown);
         _readyLines.Cluster = _member.Directory;

@@ -39,6 +39,8 @@ internal sealed class FakeBackups : IBackups
     public Task<BackupJob?> CancelAsync(string id, CancellationToken cancellationToken) =>
         GetJobAsync(id, cancellationToken);
 
+    public BackupStatus? GetStatus() => null;
+
     private Task<BegunJob> BeginAsync(object request)
     {
         Requests.Add(request);

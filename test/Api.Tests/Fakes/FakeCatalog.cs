@@ -103,6 +103,10 @@ internal sealed class FakeCatalog : IKeyspaceCatalog
             }));
     }
 
+    public Task<KeyspaceChange> DeleteWithoutBackupAsync(string name, IdempotencyStamp? idempotency, CancellationToken cancellationToken) => DeleteAsync(name, idempotency, cancellationToken);
+
+    public bool Repeats(KeyspaceDescriptor requested, KeyspaceDescriptor existing) => false;
+
     private KeyspaceChange Once(IdempotencyStamp? stamp, Func<KeyspaceChange> change)
     {
         LastStamp = stamp;

@@ -168,19 +168,23 @@ internal sealed class FakeCluster : IClusterView
         return status.Descriptor with { Id = new RangeId(99) };
     }
 
-    public async Task CollectGarbageAsync(CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<RangeId>> CollectGarbageAsync(CancellationToken cancellationToken)
     {
         await EnterAsync(cancellationToken);
         Collections++;
-    }
-
-    public async Task<IReadOnlyList<RangeId>> CollectGarbageAndListPendingAsync(CancellationToken cancellationToken)
-    {
-        await CollectGarbageAsync(cancellationToken);
         return [new(7)];
     }
 
-    public Task<string?> GetReadinessAsync(CancellationToken cancellationToken) => Task.FromResult<string?>(null);
+    public Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) => Task.FromResult<string?>(null);
+
+    public Task<string?> CheckNodeMayStopAsync(CancellationToken cancellationToken) => Task.FromResult<string?>("this view cannot tell");
+
+    public Task<string?> CheckCaughtUpAsync(CancellationToken cancellationToken) => Task.FromResult<string?>("this view cannot tell");
+
+    public Task<ReplicaCheck> CheckReplicasAsync(RangeId from, CancellationToken cancellationToken) =>
+        throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "this view cannot check replicas"));
+
+    public Task AllowWritesAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     private static RangeStatus Status(long id, string keyspace, byte[] start, byte[]? end, ReplicaState state) =>
         new()

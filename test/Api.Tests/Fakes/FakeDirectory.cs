@@ -34,6 +34,10 @@ internal sealed class FakeDirectory : IKeyspaceDirectory
         return new(Find(name));
     }
 
+    public KeyspaceLayout? FindLayout(string name) => null;
+
+    public Failure? FindLostKeys(string name) => null;
+
     private static KeyspaceDescriptor Eventual(string name, ConflictPolicy policy) =>
         new()
         {

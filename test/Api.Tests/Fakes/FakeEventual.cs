@@ -119,7 +119,7 @@ internal sealed class FakeEventual(FakeDirectory directory) : IEventualStore
             new EventualReadResult
             {
                 State = set.IsEmpty ? default : DottedSetCodec.Encode(set),
-                Context = CausalContext.Of(set, key.Span).Encode(),
+                Context = CausalContext.Of(ConflictPolicy.Siblings, set, key.Span).Encode(),
                 Coordinator = "node1",
                 Region = "local",
                 Partition = new(17),
@@ -214,7 +214,7 @@ internal sealed class FakeEventual(FakeDirectory directory) : IEventualStore
             Version = _clock,
             Dot = dot,
             Existed = current.Siblings.Any(sibling => sibling.IsVisibleAt(_clock)),
-            Context = CausalContext.Of(set, write.Key.Span).Encode(),
+            Context = CausalContext.Of(ConflictPolicy.Siblings, set, write.Key.Span).Encode(),
             Coordinator = "node1",
             Region = "local",
             Partition = new(17),

@@ -123,6 +123,10 @@ internal sealed class FakeOrderSagas : ISagaStore
         CancellationToken cancellationToken
     ) => throw new NotSupportedException();
 
+    public string? OwnRegion => null;
+
+    public bool Repeats(ReadOnlyMemory<byte> requested, StoredSagaDefinition existing) => false;
+
     private SagaView ViewOf(SagaStart start) =>
         Look(
             new SagaView(

@@ -185,6 +185,10 @@ internal sealed class FakeSagas : ISagaStore
                 : new SagaDefinitionPage { Items = [DefinitionOf("made", 1)] }
         );
 
+    public string? OwnRegion => null;
+
+    public bool Repeats(ReadOnlyMemory<byte> requested, StoredSagaDefinition existing) => false;
+
     private static StoredSagaDefinition DefinitionOf(string name, int version) =>
         new(
             name,

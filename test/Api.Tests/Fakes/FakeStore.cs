@@ -268,6 +268,7 @@ internal sealed class FakeStore : IKeyValueStore
     public async ValueTask<HistoryResult> HistoryAsync(
         string keyspace,
         ReadOnlyMemory<byte> key,
+        HistoryQuery query,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
@@ -277,9 +278,11 @@ internal sealed class FakeStore : IKeyValueStore
         lock (_lock)
         {
             var versions = _keyspaces[keyspace].TryGetValue(key.ToArray(), out var found) ? found.ToArray() : [];
+            var left = Array.FindAll(versions, version => query.Before.IsZero || version.Version < query.Before);
             return new HistoryResult
             {
-                Versions = versions,
+                Versions = [.. left.Take(query.Limit)],
+                HasMore = left.Length > query.Limit,
                 GcThreshold = GcThreshold,
                 ServedBy = Server,
             };

@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 
 namespace GrainDb.Api.Tests.Fakes;
@@ -56,6 +57,9 @@ internal sealed class FakeTopology : IClusterTopology
                 }
                 : null
         );
+
+    public Task<KeyspacePlan> PlanKeyspaceAsync(string keyspace, KeyspacePatch patch, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
 
     public Task<bool> IsBalancingAsync(CancellationToken cancellationToken) => Task.FromResult(_isOn);
 

@@ -8,9 +8,11 @@ public sealed class QueryCursorTests
 {
     private static readonly QueryRequest Query = new("shop");
 
-    /// <summary>Release 0.5.0 begins a cursor with 0x53, and adds 8 if it has read a narrow index.</summary>
-    [Fact]
-    public void A_cursor_of_release_050_goes_on_unless_its_index_lacked_entries()
+    /// <summary>A cursor of 0.4.0 begins with 0x51. One of 0.5.0 has 0x53, and 8 more on a narrow index.</summary>
+    [Theory]
+    [InlineData(0x51)]
+    [InlineData(0x5B)]
+    public void A_cursor_of_an_earlier_release_is_refused_if_its_pages_could_miss_values(byte refused)
     {
         var index = Guid.AllBitsSet;
         var cursor = QueryCursor.Format(new(new(7), [1], index, new(5)), Query)!;
@@ -18,9 +20,9 @@ public sealed class QueryCursorTests
         var rest = body[1..].ToArray();
 
         Assert.Equal(index, Parse(0x53).Index);
-        var refusal = Assert.Throws<GrainDbException>(() => Parse(0x5B)).Failure;
+        var refusal = Assert.Throws<GrainDbException>(() => Parse(refused)).Failure;
         Assert.Equal(ErrorCode.SnapshotTooOld, refusal.Code);
-        Assert.Contains("can miss values", refusal.Detail, StringComparison.Ordinal);
+        Assert.Contains("could miss values; start again", refusal.Detail, StringComparison.Ordinal);
 
         QueryPosition Parse(byte kind) => QueryCursor.Parse(OpaqueText.Format([kind, .. rest]), Query);
     }

@@ -34,8 +34,9 @@ public sealed class TransactAnswerTests
             .Sample(
                 (reads, increments) =>
                 {
-                    Assert.True(TransactAnswer.TryEncode(reads, increments, out var answer));
-                    Assert.True(TransactAnswer.TryDecode(answer, out var found, out var values));
+                    Assert.True(TryEncode(reads, increments, out var answer));
+                    var decoded = TransactAnswer.Decode(answer)!;
+                    var (found, values) = (decoded.Reads, decoded.Increments);
                     Assert.Equal(increments, values);
                     Assert.Equal(reads.Select(Show), found.Select(Show));
                 }
@@ -47,10 +48,10 @@ public sealed class TransactAnswerTests
             .Sample(
                 (reads, increments, position, value) =>
                 {
-                    Assert.True(TransactAnswer.TryEncode(reads, increments, out var answer));
+                    Assert.True(TryEncode(reads, increments, out var answer));
                     answer[position % answer.Length] = value;
-                    TransactAnswer.TryDecode(answer, out _, out _);
-                    Assert.False(TransactAnswer.TryDecode(answer.AsMemory(0, position % answer.Length), out _, out _));
+                    _ = TransactAnswer.Decode(answer);
+                    Assert.Null(TransactAnswer.Decode(answer.AsMemory(0, position % answer.Length)));
                 }
             );
 
@@ -58,7 +59,7 @@ public sealed class TransactAnswerTests
     public void As_many_increments_as_may_be_asked_for_always_fit()
     {
         var increments = Enumerable.Repeat<long?>(long.MinValue, TransactAnswer.MaxWrites).ToArray();
-        Assert.True(TransactAnswer.TryEncode([], increments, out var answer));
+        Assert.True(TryEncode([], increments, out var answer));
         Assert.InRange(answer.Length, 1, TransactionLimits.MaxIdempotencyAnswerBytes);
     }
 
@@ -71,12 +72,12 @@ public sealed class TransactAnswerTests
             "",
             new byte[TransactionLimits.MaxIdempotencyAnswerBytes]
         );
-        Assert.False(TransactAnswer.TryEncode([new TransactFound { Item = large }], [], out var answer));
+        Assert.False(TryEncode([new TransactFound { Item = large }], [], out var answer));
         Assert.Empty(answer);
         var half = large with { Value = new byte[TransactionLimits.MaxIdempotencyAnswerBytes / 2] };
-        Assert.True(TransactAnswer.TryEncode([new TransactFound { Item = half }], [], out _));
-        Assert.False(TransactAnswer.TryEncode([new TransactFound { Rows = [half, half] }], [], out _));
-        Assert.False(TransactAnswer.TryEncode([], Enumerable.Repeat<long?>(1, 10_000).ToArray(), out _));
+        Assert.True(TryEncode([new TransactFound { Item = half }], [], out _));
+        Assert.False(TryEncode([new TransactFound { Rows = [half, half] }], [], out _));
+        Assert.False(TryEncode([], Enumerable.Repeat<long?>(1, 10_000).ToArray(), out _));
     }
 
     private static string Show(TransactFound found) =>
@@ -86,4 +87,7 @@ public sealed class TransactAnswerTests
 
     private static string Show(ScanItem row) =>
         $"{Convert.ToHexString(row.Key.Span)}@{row.Version}:{row.ContentType}={Convert.ToHexString(row.Value.Span)}";
+
+    private static bool TryEncode(IReadOnlyList<TransactFound> reads, IReadOnlyList<long?> increments, out byte[] answer) =>
+        TransactAnswer.TryEncode(new() { Reads = reads, Increments = increments }, withDetails: false, out answer);
 }

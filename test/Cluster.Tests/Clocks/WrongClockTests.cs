@@ -91,7 +91,7 @@ public sealed class WrongClockTests : IAsyncLifetime
         await _cluster.UntilAsync(() => Task.FromResult(Array.Exists(others, range.Leads)));
         foreach (var other in others)
         {
-            await _cluster.UntilAsync(async () => await _cluster.View(other).GetReadinessAsync(Token) is null);
+            await _cluster.UntilAsync(async () => await _cluster.View(other).GetReadinessAsync(readsSuffice: false, Token) is null);
             Assert.InRange(
                 (await PutAsync(other, "k")).ToTime(),
                 _clocks[other].GetUtcNow().AddSeconds(-30),
@@ -101,7 +101,7 @@ public sealed class WrongClockTests : IAsyncLifetime
 
         _clocks[off].Ahead = TimeSpan.Zero;
 
-        await _cluster.UntilAsync(async () => await _cluster.View(off).GetReadinessAsync(Token) is null);
+        await _cluster.UntilAsync(async () => await _cluster.View(off).GetReadinessAsync(readsSuffice: false, Token) is null);
         await _cluster.UntilAsync(() => Task.FromResult(range.Leads(off)));
         Assert.InRange(
             (await PutAsync(off, "k")).ToTime(),
@@ -130,7 +130,7 @@ public sealed class WrongClockTests : IAsyncLifetime
     /// <summary>The figure is measured, and may be a little smaller.</summary>
     private Task UntilOffBy90SecondsAsync(int node) =>
         _cluster.UntilAsync(async () =>
-            await _cluster.View(node).GetReadinessAsync(Token) is { } reason
+            await _cluster.View(node).GetReadinessAsync(readsSuffice: false, Token) is { } reason
             && (
                 reason.Contains($"the wall clock of Silo_{node} is 90.", StringComparison.Ordinal)
                 || reason.Contains($"the wall clock of Silo_{node} is 89.", StringComparison.Ordinal)
@@ -141,7 +141,7 @@ public sealed class WrongClockTests : IAsyncLifetime
     private Task AssertClockLetsServeAsync(int node)
     {
         Assert.Null(_cluster.Service<ClockWatch>(node).NotReadyReason);
-        return _cluster.UntilAsync(async () => await _cluster.View(node).GetReadinessAsync(Token) is null);
+        return _cluster.UntilAsync(async () => await _cluster.View(node).GetReadinessAsync(readsSuffice: false, Token) is null);
     }
 
     private void SetAll(TimeSpan ahead) => Array.ForEach(_clocks, clock => clock.Ahead = ahead);

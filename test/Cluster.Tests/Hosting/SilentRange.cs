@@ -1,6 +1,8 @@
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
@@ -39,9 +41,17 @@ internal abstract class SilentRange : IKeyRangeGrain, IRangeLeaderGrain
 
     public virtual ValueTask<Failure?> RefreshAsync(RangeRefresh request) => throw Unexpected();
 
-    public virtual Task TransferLeaderAsync(string node) => throw Unexpected();
+    public ValueTask<ExportPage> ExportAsync(RangeExport request) => throw Unexpected();
 
-    public virtual Task WakeAsync() => throw Unexpected();
+    public ValueTask<Failure?> ImportAsync(RangeImport request) => throw Unexpected();
+
+    public ValueTask<RangeDecision> FindLastCommitAsync() => throw Unexpected();
+
+    public ValueTask<ClaimResult> ClaimAsync(RangeClaim request) => throw Unexpected();
+
+    public ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request) => throw Unexpected();
+
+    public virtual Task TransferLeaderAsync(string node) => throw Unexpected();
 
     public virtual Task<Lsn> CheckpointAsync() => throw Unexpected();
 

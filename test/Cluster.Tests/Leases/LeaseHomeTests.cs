@@ -105,7 +105,7 @@ public sealed class LeaseHomeTests
         var home = LeaseHome.OfKey(_catalog.Snapshot, "locks", Encoding.UTF8.GetBytes(key))!;
         if (_catalog.Snapshot.FindKeyspace(home.Keyspace.Name) is null)
             _catalog.Create(home.Keyspace);
-        var id = LeaseId.New(home.Prefix, LeaseLimits.MinTimeToLive);
+        var id = LeaseId.New(home.Prefix, LeaseLimits.MinTimeToLive, secret: 1);
         Assert.True(LeaseId.IsValid(id) && SystemKeyspaces.HasLeases(home.Keyspace.Name), id);
         Assert.Equal(home.Keyspace.Name, LeaseHomes.KeyspaceOf(id));
         return home;

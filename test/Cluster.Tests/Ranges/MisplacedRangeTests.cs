@@ -24,7 +24,7 @@ public sealed class MisplacedRangeTests
         var others = Enumerable.Range(0, 3).Where(node => range.On(cluster.Nodes[node].Name) is null).ToList();
         var (caller, former) = (others[0], others[1]);
         RequestContext.Set(IPlacementDirector.PlacementHintKey, cluster.Nodes[former].Silo.SiloAddress);
-        await cluster.Service<IGrainFactory>(caller).GetGrain<IKeyRangeGrain>(range.Id.Value).WakeAsync();
+        await cluster.Service<IGrainFactory>(caller).GetGrain<IKeyRangeGrain>(range.Id.Value).CheckpointAsync();
         RequestContext.Clear();
 
         // No request comes meanwhile: one that meets the grain while it ends is placed anew, by luck.

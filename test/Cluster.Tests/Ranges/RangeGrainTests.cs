@@ -153,7 +153,7 @@ public sealed class RangeGrainTests(ThreeNodes nodes) : IClassFixture<ThreeNodes
         Assert.Same(open, _cluster.Service<EventualHost>(0).FindOpen(partition));
         Assert.Same(acceptor, range.Host(range.Order[1]).FindOpen(range.Id));
 
-        await Grains.GetGrain<IKeyRangeGrain>(address).WakeAsync();
+        await Grains.GetGrain<IKeyRangeGrain>(address).CheckpointAsync();
         await _cluster.Keyspaces(0).DeleteAsync("strong", Token);
         await _cluster.Keyspaces(0).DeleteAsync("eventual", Token);
         await UntilActiveAsync(all, []);

@@ -120,7 +120,7 @@ public sealed class LinkTests
         cluster.Nodes[0].Services.GetServices<IGrainHomes>().OfType<MistakenHomes>().Single().InUs = range;
 
         var refusal = await Assert.ThrowsAsync<PlacementUnavailableException>(
-            cluster.Service<IGrainFactory>(0).GetGrain<IKeyRangeGrain>(range.Value).WakeAsync
+            cluster.Service<IGrainFactory>(0).GetGrain<IKeyRangeGrain>(range.Value).CheckpointAsync
         );
 
         Assert.True(refusal.IsElsewhere, refusal.Message);

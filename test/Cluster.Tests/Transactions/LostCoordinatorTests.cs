@@ -74,7 +74,7 @@ public sealed class LostCoordinatorTests : IAsyncLifetime
         // The node is declared dead after a while; then the answer is certain, long before the deadline.
         var answer = await _cluster
             .Transactions(0)
-            .CommitAsync(transaction, null, TimeSpan.FromSeconds(60), CancellationToken.None);
+            .CommitAsync(transaction, apiKeyId: null, null, TimeSpan.FromSeconds(60), CancellationToken.None);
         Assert.Equal(
             (ErrorCode.TransactionExpired, Outcome.NotApplied),
             (answer.Failure!.Code, answer.Failure.Outcome)

@@ -98,7 +98,7 @@ public sealed class RepeatedRequestTests : IAsyncLifetime
                     .Keys(left[0])
                     .HistoryAsync(
                         "repeated",
-                        Encoding.UTF8.GetBytes(key),
+                        Encoding.UTF8.GetBytes(key), HistoryQuery.First,
                         GrainDbCluster.Timeout,
                         CancellationToken.None
                     )

@@ -49,9 +49,9 @@ public sealed class RestartedNodeTests : IAsyncLifetime
         await _cluster.StopAsync(0);
         await _cluster.RestartAsync(0);
 
-        AssertOver((await Transactions.CommitAsync(open, null, Patience, CancellationToken.None)).Failure);
-        AssertOver((await Transactions.CommitAsync(open, null, Patience, CancellationToken.None)).Failure);
-        Assert.Null(await Transactions.RollbackAsync(left, Patience, CancellationToken.None));
+        AssertOver((await Transactions.CommitAsync(open, apiKeyId: null, null, Patience, CancellationToken.None)).Failure);
+        AssertOver((await Transactions.CommitAsync(open, apiKeyId: null, null, Patience, CancellationToken.None)).Failure);
+        Assert.Null(await Transactions.RollbackAsync(left, apiKeyId: null, Patience, CancellationToken.None));
         AssertOver(
             (
                 await Transactions.ReadAsync(used, _client.Keyspace, "c"u8.ToArray(), Patience, CancellationToken.None)
@@ -79,9 +79,9 @@ public sealed class RestartedNodeTests : IAsyncLifetime
         );
         AssertOver((await Transactions.KeepAliveAsync(used, Patience, CancellationToken.None)).Failure);
 
-        var again = await Transactions.CommitAsync(done, null, Patience, CancellationToken.None);
+        var again = await Transactions.CommitAsync(done, apiKeyId: null, null, Patience, CancellationToken.None);
         Assert.Equal((null, committed.CommitTimestamp), (again.Failure, again.CommitTimestamp));
-        var late = await Transactions.RollbackAsync(done, Patience, CancellationToken.None);
+        var late = await Transactions.RollbackAsync(done, apiKeyId: null, Patience, CancellationToken.None);
         Assert.Equal(Outcome.Applied, late!.Outcome);
         Assert.Equal(
             [null, null, null, "1", "1"],

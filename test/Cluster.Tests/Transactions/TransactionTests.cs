@@ -51,21 +51,17 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     [Fact]
-    public async Task The_released_grain_leads_to_a_transaction_and_begins_one()
+    public async Task The_grain_of_a_transaction_leads_to_it_from_every_node()
     {
-        var begun = await _client.BeginAsync(0);
-        var drawn = _cluster.Service<CoordinatorContext>(0).NewId();
-        await GrainOf(0, drawn).BeginAsync(new(null, ReadOnly: false, default, TransactionLimits.MaxDuration));
+        var id = await _client.BeginAsync(0);
+        var put = _client.Write("k", "1").Write;
 
-        foreach (var id in new[] { begun, drawn })
-        {
-            var put = _client.Write($"{id}", "1").Write;
-            Assert.Null(await GrainOf(1, id).WriteAsync(_client.Keyspace, put, GrainDbCluster.Timeout));
-            Assert.Null((await GrainOf(2, id).CommitAsync(null, GrainDbCluster.Timeout)).Failure);
-            Assert.Equal("1", await _client.GetAsync(0, $"{id}"));
-        }
+        Assert.Null(await GrainAt(1).WriteAsync(_client.Keyspace, put, GrainDbCluster.Timeout));
+        Assert.Null((await GrainAt(2).CommitAsync(null, GrainDbCluster.Timeout)).Failure);
 
-        ITransactionGrain GrainOf(int node, TransactionId id) =>
+        Assert.Equal("1", await _client.GetAsync(0, "k"));
+
+        ITransactionGrain GrainAt(int node) =>
             _cluster.Service<IGrainFactory>(node).GetGrain<ITransactionGrain>(id.ToString());
     }
 
@@ -108,7 +104,7 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         ValueTask<HistoryResult> HistoryAsync(string key) =>
             _cluster
                 .Service<IKeyValueStore>(0)
-                .HistoryAsync(_client.Keyspace, Encoding.UTF8.GetBytes(key), GrainDbCluster.Timeout, default);
+                .HistoryAsync(_client.Keyspace, Encoding.UTF8.GetBytes(key), HistoryQuery.First, GrainDbCluster.Timeout, default);
 
         async Task<Timestamp> CommitAsync()
         {
@@ -433,7 +429,7 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         var transaction = await _client.BeginAsync(0);
         await _client.WriteAsync(0, transaction, "a", "1");
         Assert.Null(
-            await _cluster.Transactions(1).RollbackAsync(transaction, GrainDbCluster.Timeout, CancellationToken.None)
+            await _cluster.Transactions(1).RollbackAsync(transaction, apiKeyId: null, GrainDbCluster.Timeout, CancellationToken.None)
         );
 
         Assert.Equal(TransactionStatus.Aborted, (await _client.KnownAsync(2, transaction)).Status);

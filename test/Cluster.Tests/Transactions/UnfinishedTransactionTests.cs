@@ -53,7 +53,7 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
         ).Failure!;
         Assert.Equal((ErrorCode.Overloaded, Outcome.NotApplied), (refused.Code, refused.Outcome));
         await _client.BeginAsync(1);
-        Assert.Null(await _cluster.Transactions(0).RollbackAsync(last, GrainDbCluster.Timeout, CancellationToken.None));
+        Assert.Null(await _cluster.Transactions(0).RollbackAsync(last, apiKeyId: null, GrainDbCluster.Timeout, CancellationToken.None));
         await _client.BeginAsync(0);
     }
 

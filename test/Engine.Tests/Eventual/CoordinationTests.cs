@@ -305,7 +305,7 @@ public sealed class CoordinationTests
     {
         var trio = new EventualTrio();
         foreach (var node in (string[])["node1", "node2", "node3"])
-            Assert.True(trio.Run(trio.Replica(node).AdoptAsync(2)));
+            Assert.True(trio.Run(trio.Replica(node).FollowAsync(2, epoch: 0)));
         var result = trio.Write("node1", ReplicaRig.Put("k", "v"), EventualLevel.One);
         Assert.Equal((ErrorCode.RangeMoved, Outcome.NotApplied), (result.Failure!.Code, result.Failure.Outcome));
     }
@@ -313,42 +313,18 @@ public sealed class CoordinationTests
     [Fact]
     public void A_write_is_given_to_another_replica_only_after_the_word_that_it_did_not_happen()
     {
-        var trio = new EventualTrio();
-        List<string> asked = [];
-        var silent = new WriteForwarding(_ => true, replica => Answer(replica, null));
-        Assert.Equal(Outcome.Unknown, trio.Run(silent.RunAsync(trio.Configuration, "node9")).Failure!.Outcome);
-        Assert.Equal(["node1"], asked);
+        var replicas = new EventualTrio().Configuration.All;
 
-        asked.Clear();
-        var refusing = new WriteForwarding(
-            _ => true,
-            replica => Answer(replica, EventualWriteResult.Failed(Failure.NotApplied(ErrorCode.Overloaded, "full")))
+        Assert.False(WriteForwarding.AllowsAnother(WriteForwarding.Unanswered("node1")));
+        Assert.False(WriteForwarding.AllowsAnother(Failure.Unknown(ErrorCode.Unavailable, "perhaps")));
+        Assert.All([ErrorCode.Overloaded, ErrorCode.Unavailable, ErrorCode.RangeMoved], code =>
+            Assert.True(WriteForwarding.AllowsAnother(Failure.NotApplied(code, "not now")))
         );
-        Assert.Equal(Outcome.NotApplied, trio.Run(refusing.RunAsync(trio.Configuration, "node2")).Failure!.Outcome);
-        Assert.Equal(["node2", "node1", "node3"], asked);
+        Assert.Equal(["node2", "node1", "node3"], CandidatesAt("node2"));
+        Assert.Equal(["node1", "node2", "node3"], CandidatesAt("node9"));
 
-        asked.Clear();
-        var behind = new WriteForwarding(
-            _ => true,
-            replica =>
-                Answer(
-                    replica,
-                    EventualWriteResult.Failed(
-                        Failure.NotApplied(
-                            replica.Node == "node1" ? ErrorCode.RangeMoved : ErrorCode.Unavailable,
-                            "not now"
-                        )
-                    )
-                )
-        );
-        Assert.Equal(ErrorCode.RangeMoved, trio.Run(behind.RunAsync(trio.Configuration, "node9")).Failure!.Code);
-        Assert.Equal(["node1", "node2", "node3"], asked);
-
-        Task<EventualWriteResult?> Answer(ReplicaDescriptor replica, EventualWriteResult? answer)
-        {
-            asked.Add(replica.Node);
-            return Task.FromResult(answer);
-        }
+        IEnumerable<string> CandidatesAt(string node) =>
+            WriteForwarding.Candidates(replicas, node, _ => true).Select(replica => replica.Node);
     }
 
     [Fact]
@@ -396,7 +372,7 @@ public sealed class CoordinationTests
     {
         var trio = new EventualTrio();
         if (isOld)
-            trio.Run(trio.Replica("node2").AdoptAsync(2));
+            trio.Run(trio.Replica("node2").FollowAsync(2, epoch: 0));
         else
             trio.Isolate("node2");
         var coordination = trio.NewRead("node1", EventualLevel.All);
@@ -411,7 +387,7 @@ public sealed class CoordinationTests
     {
         var trio = new EventualTrio();
         foreach (var node in (string[])["node2", "node3"])
-            trio.Run(trio.Replica(node).AdoptAsync(2));
+            trio.Run(trio.Replica(node).FollowAsync(2, epoch: 0));
         var coordination = trio.NewWrite("node1", EventualLevel.Quorum);
         var write = ReplicaRig.Put("k", "v");
         var refused = trio.Run(coordination.RunAsync(write, idempotency: null, TimeSpan.FromSeconds(2)));

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Text;
 using CsCheck;
 using GrainDb.Engine.Eventual;
@@ -159,14 +160,14 @@ public sealed class DottedSetProperties
                     {
                         Assert.Equal(state, DottedSetCodec.Decode(DottedSetCodec.Encode(state)));
                         Assert.True(
-                            CausalContext.TryParse(
-                                CausalContext.Of(state, "k"u8).ToToken(),
+                            CausalContext.TryDecode(
+                                CausalContext.Of(ConflictPolicy.Siblings, state, "k"u8).Encode(),
                                 "k"u8,
                                 out var context,
                                 out _
                             )
                         );
-                        Assert.Equal(CausalContext.Of(state, "k"u8), context);
+                        Assert.Equal(CausalContext.Of(ConflictPolicy.Siblings, state, "k"u8), context);
                         Assert.All(states, other =>
                             Assert.Equal(
                                 state.Equals(other),
@@ -232,11 +233,10 @@ public sealed class DottedSetProperties
             );
 
     [Theory]
-    [InlineData("§")]
     [InlineData("AAAA")]
     [InlineData("AQ")]
     public void A_token_that_no_read_ever_gave_is_refused(string token) =>
-        Assert.False(CausalContext.TryParse(token, "k"u8, out _, out _));
+        Assert.False(CausalContext.TryDecode(Base64Url.DecodeFromChars(token), "k"u8, out _, out _));
 
     [Fact]
     public void A_dot_is_minted_once()

@@ -149,7 +149,7 @@ public sealed class EventualReplicaTests
     public void Requests_for_another_incarnation_or_by_an_older_configuration_change_nothing()
     {
         var rig = ReplicaRig.New();
-        Assert.True(rig.Run(rig.Replica.AdoptAsync(5)));
+        Assert.True(rig.Run(rig.Replica.FollowAsync(5, epoch: 0)));
         var state = StateOf(Other, 1, new(9), "v");
 
         Assert.Equal(
@@ -255,7 +255,7 @@ public sealed class EventualReplicaTests
     {
         var rig = ReplicaRig.New();
         rig.Write(ReplicaRig.Put("k", "v"));
-        var stale = CausalContext.Of(rig.Read("k"), "k"u8);
+        var stale = CausalContext.Of(ConflictPolicy.Siblings, rig.Read("k"), "k"u8);
         rig.Write(ReplicaRig.Delete("k"));
         var round = Guid.NewGuid();
         rig.Step(RoundStep.Begin, round);
@@ -318,7 +318,7 @@ public sealed class EventualReplicaTests
                     ReplicaRig.Put(
                         "k" + key,
                         new string('x', 100),
-                        CausalContext.Of(rig.Read("k" + key), Encoding.UTF8.GetBytes("k" + key)).Encode()
+                        CausalContext.Of(ConflictPolicy.Siblings, rig.Read("k" + key), Encoding.UTF8.GetBytes("k" + key)).Encode()
                     )
                 );
             Assert.NotNull(rig.Checkpoint());

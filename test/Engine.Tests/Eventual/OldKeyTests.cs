@@ -20,7 +20,7 @@ public sealed class OldKeyTests
         var set = DottedSet.Empty;
         for (var replica = 0; replica < Replicas; replica++)
         {
-            var context = CausalContext.Of(set, "k"u8);
+            var context = CausalContext.Of(ConflictPolicy.Siblings, set, "k"u8);
             Assert.InRange(context.Seen.Count, 0, EventualLimits.MaxActors);
             set = Apply(ConflictPolicy.Siblings, set, Put(context.Encode()), replica);
             Assert.Single(set.Siblings);

@@ -47,7 +47,7 @@ public sealed class RemovalTests
         var trio = new EventualTrio(ConflictPolicy.ObservedRemoveSet);
         var seen = AddedOnlyAt("node1", trio, "x");
         trio.Heal();
-        trio.Run(trio.Replica(knower).AdoptAsync(2));
+        trio.Run(trio.Replica(knower).FollowAsync(2, epoch: 0));
 
         var refused = trio.Write("node3", Remove(seen, "x"), EventualLevel.Quorum).Failure;
 
@@ -62,7 +62,7 @@ public sealed class RemovalTests
     {
         var trio = new EventualTrio(ConflictPolicy.ObservedRemoveSet);
         var seen = AddedOnlyAt("node1", trio, "x");
-        trio.Run(trio.Replica("node2").AdoptAsync(2));
+        trio.Run(trio.Replica("node2").FollowAsync(2, epoch: 0));
 
         Assert.Equal(ErrorCode.RangeMoved, trio.Write("node3", Remove(seen, "x"), EventualLevel.Quorum).Failure!.Code);
     }

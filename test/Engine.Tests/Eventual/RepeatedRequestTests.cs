@@ -93,7 +93,7 @@ public sealed class RepeatedRequestTests
         var rig = ReplicaRig.New(ConflictPolicy.Counter);
         var first = rig.Run(rig.Replica.WriteAsync(Increment(5), 1, Stamp("a")));
         if (checkpoint)
-            rig.Replica.Checkpoint(CancellationToken.None);
+            rig.Replica.Checkpoint(pace: null, CancellationToken.None);
         var second = rig.Run(rig.Replica.WriteAsync(Increment(7), 1, Stamp("b")));
         rig.Replica.Dispose();
 
@@ -225,7 +225,7 @@ public sealed class RepeatedRequestTests
     {
         var trio = new EventualTrio(ConflictPolicy.Counter);
         Replace(trio);
-        trio.Run(trio.Replica("node2").AdoptAsync(3));
+        trio.Run(trio.Replica("node2").FollowAsync(3, epoch: 0));
 
         var refused = trio.Write("node1", Increment(5), EventualLevel.Quorum, stamp: Stamp("a")).Failure!;
 
@@ -252,7 +252,7 @@ public sealed class RepeatedRequestTests
                     if (action > 0)
                         continue;
                     if (checkpoint)
-                        rig.Replica.Checkpoint(CancellationToken.None);
+                        rig.Replica.Checkpoint(pace: null, CancellationToken.None);
                     rig.Replica.Dispose();
                     rig = new ReplicaRig(rig.Disk, ConflictPolicy.Counter, ReplicaStanding.First);
                 }

@@ -163,7 +163,7 @@ internal sealed class ReplicaRig
             : throw new InvalidOperationException("it does not complete");
     }
 
-    public Lsn? Checkpoint() => Replica.Checkpoint(CancellationToken.None);
+    public Lsn? Checkpoint() => Replica.Checkpoint(pace: null, CancellationToken.None);
 
     public LocalWrite Write(EventualWrite write) => Run(Replica.WriteAsync(write, configuration: 1));
 

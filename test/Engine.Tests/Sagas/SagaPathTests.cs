@@ -53,16 +53,6 @@ public sealed class SagaPathTests
         Assert.Equal("\"pear\"", InputOf(Define(path, step, signal), Document, hasExtendedPaths: true));
 
     [Theory]
-    [InlineData("$.input.a[0]", true)]
-    [InlineData("$.steps.one.two.a", true)]
-    [InlineData("$.signals.payment.received", true)]
-    [InlineData("$.signals.payment.amount", false)]
-    [InlineData("$.input.one.two", false)]
-    [InlineData("$$.input.a[0]", false)]
-    public void A_definition_knows_whether_earlier_nodes_would_misread_it(string path, bool isExtended) =>
-        Assert.Equal(isExtended ? path : null, Define(path, "one.two", "payment.received").FindExtendedPath());
-
-    [Theory]
     [InlineData(".lines[*].sku")]
     [InlineData(".lines.*")]
     [InlineData("..sku")]

@@ -243,7 +243,7 @@ internal sealed class SimulatedProgram(ClientProcess process, Func<string> choos
 
     private Task<CallAnswer?> RollBackAsync(Open open) =>
         CallAsync<CallAnswer>(open.Node, "rollback", async node =>
-            new(await node.Requests.Transactions.RollbackAsync(open.Id, Timeout, None), Thrown: null)
+            new(await node.Requests.Transactions.RollbackAsync(open.Id, apiKeyId: null, Timeout, None), Thrown: null)
         );
 
     private sealed record Open(string Node, bool HasClaim)

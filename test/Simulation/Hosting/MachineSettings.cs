@@ -16,6 +16,14 @@ internal sealed class MachineSettings(string name, string region, Profile profil
 
     public string Region => region;
 
+    public bool IsWitness => false;
+
+    public double Weight => 1;
+
+    public int? AwaitedNodes => null;
+
+    public string? HttpEndpoint => null;
+
     public string DataDirectory { get; init; } = "/data";
 
     public IReadOnlyList<string> BootstrapNodes { get; init; } =
@@ -31,6 +39,8 @@ internal sealed class MachineSettings(string name, string region, Profile profil
 
     public long MaxRangeBytes => profile.MaxRangeBytes;
 
+    public double SplitAboveCores => 1;
+
     public TimeSpan SplitAfter => TimeSpan.FromSeconds(1);
 
     /// <summary>Change it only while the node is down.</summary>
@@ -45,6 +55,12 @@ internal sealed class MachineSettings(string name, string region, Profile profil
     public TimeSpan BackupKeep => Backups?.Schedule?.Keep ?? BackupSchedule.DefaultKeep;
 
     public long BackupBytesPerSecond => profile.Backups?.BytesPerSecond ?? 1;
+
+    public string? S3Endpoint => null;
+
+    public string? S3Region => null;
+
+    public string? S3Encryption => null;
 
     public TimeSpan UnloadIdleAfter => profile.UnloadIdleAfter;
 

@@ -1,6 +1,7 @@
 using GrainDb.Histories;
 using GrainDb.Histories.Linearizability;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation.Changes;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Hosting;
@@ -49,7 +50,7 @@ internal sealed class RequestJudge(SimulatedCluster cluster, RequestHistory hist
         {
             var found = await node.Requests.Keys.HistoryAsync(
                 Keyspace.Name,
-                Bytes(key),
+                Bytes(key), HistoryQuery.First,
                 Timeout,
                 CancellationToken.None
             );

@@ -97,7 +97,7 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
             silo.Db.TransactAsync([("default", "cancelled")], CancelAsync, null, cancelling.Token)
         );
 
-        var view = await silo.Get<ITransactionStore>().FindAsync(id, Hanging.Limit, Token);
+        var view = await silo.Get<ITransactionStore>().FindAsync(id, apiKeyId: null, Hanging.Limit, Token);
         Assert.Equal(TransactionStatus.Aborted, view!.Status);
 
         async Task CancelAsync(LocalTransaction txn)
@@ -295,7 +295,7 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
     public async Task Creating_a_keyspace_again_accepts_other_settings_but_not_another_family()
     {
         await silo.Db.CreateKeyspaceAsync("orders", Token);
-        await silo.Get<IKeyspaceCatalog>().UpdateAsync("orders", new KeyspacePatch(TimeSpan.FromDays(1)), Token);
+        await silo.Get<IKeyspaceCatalog>().UpdateAsync("orders", new KeyspacePatch(TimeSpan.FromDays(1)), idempotency: null, Token);
 
         await silo.Db.CreateKeyspaceAsync("orders", Token);
 

@@ -173,7 +173,7 @@ public sealed class GrainDbClusterTests
     }
 
     private static Task<string?> WhyNotReadyAsync(ClusterNode node) =>
-        node.Services.GetRequiredService<IClusterView>().GetReadinessAsync(Token);
+        node.Services.GetRequiredService<IClusterView>().GetReadinessAsync(readsSuffice: false, Token);
 
     /// <summary>
     /// Waits for a reason, which is empty when the node is ready. Any node is not ready for a moment when the catalog

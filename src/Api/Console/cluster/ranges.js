@@ -9,15 +9,9 @@ import { rangePage } from './range.js';
 import { watchRanges } from './sources.js';
 
 const PAGE_ROWS = 25;
-/** Bookmarks from 0.3.0 have these words. Unmapped they would show no range, which looks like good news. */
-const FORMER_HEALTH = new Map([
-    ['under-replicated', 'degraded'],
-    ['unknown', 'unavailable'],
-]);
 
 export function rangesPage({ id, from, ...filter }) {
     if (id) return rangePage(id);
-    filter.health = FORMER_HEALTH.get(filter.health) ?? filter.health;
     return [
         heading(
             'Ranges',

@@ -18,9 +18,6 @@ public sealed class BackupWriter : IDisposable
     /// <summary>Without a sink it only computes hashes.</summary>
     internal BackupWriter(IBackupSink? sink) => _sink = sink;
 
-    /// <summary>Chooses <see cref="BackupFormat.HeaderOf050"/>. Set it before the first block.</summary>
-    internal bool Needs050 { get; set; }
-
     /// <summary>The hash of the present part so far.</summary>
     internal string PartHash => Convert.ToHexStringLower(_hash.GetCurrentHash());
 
@@ -79,7 +76,7 @@ public sealed class BackupWriter : IDisposable
     {
         if (!_hasHeader)
         {
-            _sink?.Write(Needs050 ? BackupFormat.HeaderOf050 : BackupFormat.Header);
+            _sink?.Write(BackupFormat.Header);
             _sink?.Mark();
             _hasHeader = true;
         }

@@ -23,19 +23,11 @@ public static class VoterSteps
     /// <param name="target">The nodes that should hold the range.</param>
     /// <param name="isUp">Whether a node is up.</param>
     /// <param name="canTakeOver">Whether a voter could lead now.</param>
+    /// <param name="regionOf">
+    /// A voter is replaced by one of its own region where that is possible, so that no region gets a majority on the
+    /// way.
+    /// </param>
     /// <returns>The nodes that should vote after the next change; null when this leader has none to make now.</returns>
-    public static IReadOnlyList<string>? Next(
-        IReadOnlyList<string> voters,
-        string leader,
-        IReadOnlyList<string> target,
-        Func<string, bool> isUp,
-        Func<string, bool> canTakeOver
-    ) => Next(voters, leader, target, isUp, canTakeOver, _ => null);
-
-    /// <summary>
-    /// The same over regions. A voter is replaced by one of its own region where that is possible, so that no region
-    /// gets a majority on the way.
-    /// </summary>
     public static IReadOnlyList<string>? Next(
         IReadOnlyList<string> voters,
         string leader,

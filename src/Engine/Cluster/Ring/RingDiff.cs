@@ -35,41 +35,6 @@ public static class RingDiff
         return Sweep(before, after, n);
     }
 
-    /// <summary>
-    /// Returns the replicas that <see cref="RangePlacement"/> would move if the ring became <paramref name="after"/>. A
-    /// new leader within the same replica set moves no data and is not listed.
-    /// </summary>
-    /// <param name="ranges">The ranges of one keyspace.</param>
-    /// <param name="after">The planned ring.</param>
-    /// <param name="replicationFactor">The keyspace's replication factor, at least 1.</param>
-    public static IReadOnlyList<PlannedMove> Moves(
-        IReadOnlyList<RingRange> ranges,
-        HashRing after,
-        int replicationFactor
-    )
-    {
-        var wanted = RangePlacement.Assign(after, ranges, replicationFactor);
-        var moves = new List<PlannedMove>();
-        for (var i = 0; i < ranges.Count; i++)
-        {
-            var range = ranges[i];
-            var given = range.Replicas.Except(wanted[i].Replicas, StringComparer.Ordinal).ToArray();
-            var taken = wanted[i].Replicas.Except(range.Replicas, StringComparer.Ordinal).ToArray();
-            for (var k = 0; k < Math.Max(given.Length, taken.Length); k++)
-                moves.Add(
-                    new(
-                        range.Id.Value,
-                        given.ElementAtOrDefault(k),
-                        taken.ElementAtOrDefault(k),
-                        range.Keys,
-                        range.Bytes
-                    )
-                );
-        }
-
-        return moves;
-    }
-
     private static RingPlanFractions Sweep(HashRing before, HashRing after, int n)
     {
         // Node indexes of the planned ring, converted to those of the present ring. New nodes get higher numbers.

@@ -33,14 +33,12 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
 
     private const byte Format = 2;
 
-    /// <summary>The context of a client that has read this state of a key.</summary>
-    public static CausalContext Of(DottedSet set, ReadOnlySpan<byte> key) => Of(ConflictPolicy.Siblings, set, key);
-
     /// <summary>
-    /// Beyond <see cref="EventualLimits.MaxActors"/> it leaves out actors of which no write stands. A replica that is
-    /// behind can then keep a superseded value beside the next write, until it merges with one that is not.
+    /// The context of a client that has read this state of a key. Beyond <see cref="EventualLimits.MaxActors"/> it
+    /// leaves out actors of which no write stands. A replica that is behind can then keep a superseded value beside the
+    /// next write, until it merges with one that is not.
     /// </summary>
-    internal static CausalContext Of(ConflictPolicy policy, DottedSet set, ReadOnlySpan<byte> key)
+    public static CausalContext Of(ConflictPolicy policy, DottedSet set, ReadOnlySpan<byte> key)
     {
         ArgumentNullException.ThrowIfNull(set);
         var seen = set.Context;
@@ -79,9 +77,6 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
         writer.UInt32(Crc32C.Compute(writer.Written));
         return writer.ToArray();
     }
-
-    /// <summary>Returns the encoded bytes in base64url.</summary>
-    public string ToToken() => Base64Url.EncodeToString(Encode());
 
     /// <summary>Decodes a context.</summary>
     /// <param name="bytes">The encoded context. If it is empty, the result is <see cref="None"/>.</param>
@@ -141,25 +136,5 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
             problem = exception.Message;
             return false;
         }
-    }
-
-    /// <summary>Decodes a context in base64url.</summary>
-    /// <inheritdoc cref="TryDecode"/>
-    public static bool TryParse(
-        string token,
-        ReadOnlySpan<byte> key,
-        [NotNullWhen(true)] out CausalContext? context,
-        out string problem
-    )
-    {
-        ArgumentNullException.ThrowIfNull(token);
-        context = null;
-        if (token.Length > (EventualLimits.MaxLongContextBytes * 4 / 3) + 4 || !Base64Url.IsValid(token))
-        {
-            problem = "the context is not valid base64url; send it exactly as a read returned it";
-            return false;
-        }
-
-        return TryDecode(Base64Url.DecodeFromChars(token), key, out context, out problem);
     }
 }

@@ -61,9 +61,6 @@ public sealed class Handoff(
         return new(delivered, voided, IsComplete: true);
     }
 
-    /// <summary>Tells replicas that hints for them were lost.</summary>
-    public Task TellLostAsync() => TellLostAsync(CancellationToken.None);
-
     /// <summary>Tells replicas that hints for them were lost. Those on nodes that are down hear it later.</summary>
     /// <exception cref="OperationCanceledException">The caller gave up.</exception>
     public async Task TellLostAsync(CancellationToken cancellationToken)

@@ -48,18 +48,6 @@ public sealed class TombstoneRound
         _id = id;
     }
 
-    /// <summary>The same; the options have no use here.</summary>
-    [Obsolete("Leave the options out.")]
-    public TombstoneRound(
-        EventualReplica replica,
-        IEventualTransport transport,
-        EventualOptions options,
-        PartitionRepair repair,
-        PartitionConfiguration configuration,
-        Guid id
-    )
-        : this(replica, transport, repair, configuration, id) { }
-
     /// <summary>The first reason why the round ended early, also at only one replica; null if it did not.</summary>
     internal string? Problem { get; private set; }
 

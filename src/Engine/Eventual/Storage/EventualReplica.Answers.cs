@@ -38,20 +38,14 @@ public sealed partial class EventualReplica
     /// <param name="idempotency">
     /// Makes a repeated request have one effect: it gets the stored result. Null for none.
     /// </param>
-    public Task<LocalWrite> WriteAsync(EventualWrite write, long configuration, IdempotencyStamp? idempotency = null) =>
-        WriteAsync(write, configuration, idempotency, peersFull: null);
-
-    /// <summary>
-    /// The same. With <paramref name="peersFull"/>, that is the answer unless the request has a stored result.
-    /// </summary>
-    internal Task<LocalWrite> WriteAsync(
+    /// <param name="peersFull">If given, this is the answer unless the request has a stored result.</param>
+    public Task<LocalWrite> WriteAsync(
         EventualWrite write,
         long configuration,
-        IdempotencyStamp? idempotency,
-        Failure? peersFull
+        IdempotencyStamp? idempotency = null,
+        Failure? peersFull = null
     )
     {
-        ArgumentNullException.ThrowIfNull(write);
         return _commits.RunAsync<LocalWrite>(
             new(
                 write.Key.Length + write.Value.Length,
@@ -449,10 +443,6 @@ public sealed partial class EventualReplica
             ),
             _ => null
         );
-
-    /// <summary>Adopts a configuration. Requests by an older one are refused from now on.</summary>
-    /// <returns>Whether that is durable.</returns>
-    public Task<bool> AdoptAsync(long configuration) => FollowAsync(configuration, epoch: 0);
 
     private Task<bool> FollowAsync(long configuration, long epoch) =>
         ChangeAsync(standing =>

@@ -294,9 +294,6 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         }
     }
 
-    /// <summary>As fast as it goes.</summary>
-    public Lsn? Checkpoint(CancellationToken cancellationToken) => Checkpoint(pace: null, cancellationToken);
-
     /// <summary>Refuses waiting operations, waits for the flush under way, and closes the log.</summary>
     public async Task CloseAsync()
     {

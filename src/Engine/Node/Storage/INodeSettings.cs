@@ -2,28 +2,25 @@ using GrainDb.Engine.State;
 
 namespace GrainDb.Engine.Storage;
 
-/// <summary>
-/// The settings of a node that the engine reads. <c>NodeOptions</c> describes them. An optional one has a default body,
-/// so that the simulator names only what it varies.
-/// </summary>
+/// <summary>The settings of a node that the engine reads. <c>NodeOptions</c> describes them.</summary>
 internal interface INodeSettings
 {
     string Name { get; }
 
     string Region { get; }
 
-    bool IsWitness => false;
+    bool IsWitness { get; }
 
-    double Weight => 1;
+    double Weight { get; }
 
     string DataDirectory { get; }
 
     IReadOnlyList<string> BootstrapNodes { get; }
 
     /// <summary>The <c>CatalogRow.AwaitedNodes</c> of a database that this node creates.</summary>
-    int? AwaitedNodes => null;
+    int? AwaitedNodes { get; }
 
-    string? HttpEndpoint => null;
+    string? HttpEndpoint { get; }
 
     IdempotencyBounds Idempotency { get; }
 
@@ -35,7 +32,7 @@ internal interface INodeSettings
 
     long MaxRangeBytes { get; }
 
-    double SplitAboveCores => 1;
+    double SplitAboveCores { get; }
 
     TimeSpan SplitAfter { get; }
 
@@ -49,9 +46,9 @@ internal interface INodeSettings
 
     long BackupBytesPerSecond { get; }
 
-    string? S3Endpoint => null;
+    string? S3Endpoint { get; }
 
-    string? S3Region => null;
+    string? S3Region { get; }
 
-    string? S3Encryption => null;
+    string? S3Encryption { get; }
 }

@@ -33,8 +33,6 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
 
     private static readonly TimeSpan DiskFullRetry = TimeSpan.FromSeconds(5);
 
-    public ReplicaAcceptor Acceptor => acceptor;
-
     public RangeReplica Replica { get; } = acceptor.Replica;
 
     public RangeLeaderOptions Options => options;

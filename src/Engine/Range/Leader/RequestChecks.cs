@@ -72,7 +72,7 @@ internal sealed class RequestChecks(Leadership leadership)
         if (leadership.CheckServing(request.Generation) is { } refused)
             return refused;
         var transaction = request.Request;
-        if (!transaction.AsOf.IsZero && transaction.AsOf != RangeTransact.KeepsExpiry)
+        if (!transaction.AsOf.IsZero)
             return RangeFailures.Invalid("a transaction in one range cannot have a snapshot in the past");
         if (
             transaction.Writes.Count > TransactionLimits.MaxWrites

@@ -74,11 +74,6 @@ internal sealed class TransactionState(RangeCapacity capacity)
     /// <summary>Whether it remembers a commit, the id of a write, or an idempotency key.</summary>
     public bool HasResults => Commits.Count + Writes.Count + Idempotency.Count + EarlierResults.Count > 0;
 
-    public bool IsEmpty =>
-        Prepared.Count + Decisions.Count + Commits.Count + Unsettled.Count + Writes.Count == 0
-        && Idempotency.Count + EarlierResults.Count == 0
-        && !IsClosed;
-
     /// <summary>
     /// Applies a <see cref="RangeRecordType.Prepare"/>, <see cref="RangeRecordType.Resolve"/> or
     /// <see cref="RangeRecordType.Commit"/> record.

@@ -80,16 +80,6 @@ public sealed partial class TransactionCoordinator
     /// <summary>The present snapshot.</summary>
     public Timestamp ReadTimestamp => _reads.ReadTimestamp;
 
-    /// <summary>How long the transaction has been unused.</summary>
-    public TimeSpan IdleFor
-    {
-        get
-        {
-            lock (_gate)
-                return _context.Time.GetElapsedTime(_lastUse);
-        }
-    }
-
     /// <summary>Whether the transaction is committed or aborted.</summary>
     public bool IsOver
     {

@@ -49,10 +49,6 @@ internal sealed class BackupSteps(
             )
             .Select(row => row.Keyspace.Name);
 
-    /// <summary>A node of 0.4.0 would restore such a definition, and then fail on it.</summary>
-    private bool HasIndexAfter040 =>
-        Keyspaces.SelectMany(name => snapshot.FindKeyspace(name)!.Keyspace.Indexes ?? []).Any(QueryParser.IsAfter040);
-
     /// <summary>Describes a keyspace for the manifest.</summary>
     public static BackupPart PartOf(KeyspaceMap map, bool isIncremental, Timestamp historyFrom, BackupExtent blocks) =>
         new(
@@ -135,7 +131,6 @@ internal sealed class BackupSteps(
         {
             var own = BackupSchedule.LinkOf(progress.Job);
             using var upload = store.BeginUpload(own, expectedBytes);
-            upload.Writer.Needs050 = previous is not null || snapshot.AwaitingBackup.Any() || HasIndexAfter040;
             var parts = new List<BackupPart>();
             foreach (var name in Keyspaces)
                 parts.Add(await SaveOrExplainAsync(progress, upload.Writer, name));

@@ -206,13 +206,6 @@ internal sealed class KeyValueStore(
     public ValueTask<HistoryResult> HistoryAsync(
         string keyspace,
         ReadOnlyMemory<byte> key,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) => HistoryAsync(keyspace, key, HistoryQuery.First, timeout, cancellationToken);
-
-    public ValueTask<HistoryResult> HistoryAsync(
-        string keyspace,
-        ReadOnlyMemory<byte> key,
         HistoryQuery query,
         TimeSpan timeout,
         CancellationToken cancellationToken

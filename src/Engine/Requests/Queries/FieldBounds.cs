@@ -8,9 +8,6 @@ namespace GrainDb.Engine.Queries;
 /// <param name="isOfValues">Whether only <c>eq</c> and <c>in</c> count. Each interval then starts with one key.</param>
 internal sealed class FieldBounds(Field stored, bool isOfValues)
 {
-    /// <summary>A cursor of 0.4.0 is a position in the plan of that release, so the plan must stay the same.</summary>
-    private bool IsOf040 => stored.Path.Dialect == Dialect.Of040;
-
     /// <summary>Where the index has a missing value under another key than the query gives it.</summary>
     public static IEnumerable<Gap> DifferingGaps(Field stored, Field asked) =>
         stored.HasDefault || asked.HasDefault
@@ -24,10 +21,9 @@ internal sealed class FieldBounds(Field stored, bool isOfValues)
         condition switch
         {
             Comparison comparison => OfComparison(comparison),
-            Junction { IsAnd: true } all => OfAll(IsOf040 ? all.Required : all.Parts),
+            Junction { IsAnd: true } all => OfAll(all.Parts),
             Junction { Parts: [_, ..] parts }
-                when !IsOf040
-                    && Array.ConvertAll(parts, Of) is var found
+                when Array.ConvertAll(parts, Of) is var found
                     && Array.TrueForAll(found, each => each is not null) => EntryInterval.Unite(
                 found.SelectMany(each => each!)
             ),
@@ -67,7 +63,7 @@ internal sealed class FieldBounds(Field stored, bool isOfValues)
             comparison.Tests.Where(Narrows).ToList(),
             DifferingGaps(stored, comparison.Field).ToList()
         );
-        if (tests is [] || (IsOf040 && gaps is not []))
+        if (tests is [])
             return null;
         var present = tests
             .Select(test => EntryInterval.Unite(test.EntryKeys.Select(key => IntervalOf(test.Kind, key))))
@@ -81,8 +77,7 @@ internal sealed class FieldBounds(Field stored, bool isOfValues)
     private bool Narrows(FieldTest test) =>
         test.Kind switch
         {
-            TestKind.Eq => true,
-            TestKind.In => !IsOf040,
+            TestKind.Eq or TestKind.In => true,
             TestKind.Ne or TestKind.Contains or TestKind.EndsWith => false,
             _ => !isOfValues,
         };

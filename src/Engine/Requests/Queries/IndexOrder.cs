@@ -93,7 +93,7 @@ internal sealed class IndexOrder
                 (field, place) =>
                     order[place].Field.ReadsLike(field)
                     && (
-                        (place == 0 && stored.Dialect != Dialect.Of040)
+                        place == 0
                         || !FieldBounds.DifferingGaps(field, order[place].Field).Any()
                     )
             )

@@ -11,7 +11,7 @@ using GrainDb.Interfaces.Queries;
 namespace GrainDb.Engine.Queries;
 
 /// <summary>A query whose parts are valid.</summary>
-internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Ordering[] Order, bool IsOf040)
+internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Ordering[] Order)
 {
     /// <summary>
     /// What it wants of rows that come in no order. One position more tells where the next page begins.
@@ -19,7 +19,6 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
     public ValueFilter Filter =>
         new(Request.Suffix, Request.Where, Request.CountOnly || Order is not [], MaxKeys)
         {
-            IsAfter040 = !IsOf040,
             Order = Request.OrderBy is { } order ? new(order, Request.From?.ResumeKey, Request.Limit + 1) : null,
             GroupBy = Request.GroupBy,
             Sum = Request.Sum,
@@ -27,7 +26,7 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
 
     /// <summary>
     /// Whether an index may serve an order whose first field has the other direction. A query that has begun by sorting
-    /// goes on sorting, because its cursor is no position in an index. Nodes of 0.5.0 sorted every such order.
+    /// goes on sorting, because its cursor is no position in an index.
     /// </summary>
     public bool MayMixDirections => Request.From is not { IsSorted: true };
 
@@ -37,7 +36,6 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
     /// <summary>For a snapshot that is named, the nearest replica that has it will do.</summary>
     public ReadConsistency Nearest => new(ReadLevel.Eventual, default, default, Request.Consistency.LocalOnly);
 
-    /// <summary>A query that began in the dialect of 0.4.0 keeps that meaning on all its pages.</summary>
     /// <exception cref="GrainDbException">It is wrong.</exception>
     public static ParsedQuery Of(QueryRequest request)
     {
@@ -45,22 +43,11 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
             throw new GrainDbException(
                 Failure.NotApplied(ErrorCode.InvalidRequest, "$.orderBy cannot be combined with count, groupBy or sum.")
             );
-        var isOf040 = request.From is { IsOf040: true };
-        return (isOf040 ? Read(Dialect.Of040) : null) ?? Read(Dialect.None)!;
-
-        ParsedQuery? Read(Dialect dialect)
-        {
-            var parser = new QueryParser(dialect);
-            var query = new ParsedQuery(
-                request,
-                parser.ReadCondition(request.Where),
-                parser.ReadOrder(request.OrderBy),
-                dialect == Dialect.Of040
-            );
-            _ = parser.ReadGroupBy(request.GroupBy);
-            _ = parser.ReadSum(request.Sum);
-            return query.IsOf040 && parser.HasNews ? null : query;
-        }
+        var parser = new QueryParser();
+        var query = new ParsedQuery(request, parser.ReadCondition(request.Where), parser.ReadOrder(request.OrderBy));
+        _ = parser.ReadGroupBy(request.GroupBy);
+        _ = parser.ReadSum(request.Sum);
+        return query;
     }
 
     public bool Reads(Field field) =>

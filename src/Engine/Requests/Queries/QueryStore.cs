@@ -86,7 +86,6 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
         );
         return result with
         {
-            Next = result.Next is { } next ? next with { IsOf040 = query.IsOf040 } : null,
             IndexWait = page.IndexWait,
             Groups = Array.ConvertAll(result.Page.Digest ?? [], row => new QueryGroup(
                 SortKey.ToJson(row.SortKey),

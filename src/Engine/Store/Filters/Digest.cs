@@ -19,10 +19,10 @@ internal abstract class Digest
         filter switch
         {
             { Entries: { } wanted } => new ComputedEntries(wanted),
-            { Order: { } order } => new BestRows(QueryParser.For(filter).ReadOrder(order.Fields), order),
+            { Order: { } order } => new BestRows(new QueryParser(isStored: true).ReadOrder(order.Fields), order),
             { GroupBy: not null } or { Sum: not null } => new GroupSums(
-                QueryParser.For(filter).ReadGroupBy(filter.GroupBy),
-                QueryParser.For(filter).ReadSum(filter.Sum)
+                new QueryParser(isStored: true).ReadGroupBy(filter.GroupBy),
+                new QueryParser(isStored: true).ReadSum(filter.Sum)
             ),
             _ => null,
         };

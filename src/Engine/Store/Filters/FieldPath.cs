@@ -46,8 +46,6 @@ internal sealed class FieldPath
 
     public bool HasStar => _star is not null;
 
-    public bool HasQuotes => Array.Exists(_written, step => step.IsQuoted);
-
     /// <summary>The number of its steps, without <c>[*]</c>.</summary>
     public int Length => _steps.Length;
 

@@ -7,9 +7,8 @@ namespace GrainDb.Engine.Filters;
 /// <summary>
 /// Reads the parts of one query or index from valid JSON. It refuses wrong ones with a <see cref="GrainDbException"/>.
 /// </summary>
-/// <param name="plain">The dialect of fields without <c>read</c>.</param>
 /// <param name="isStored">Whether a node has accepted the JSON before, perhaps one of an earlier release.</param>
-internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = false)
+internal sealed class QueryParser(bool isStored = false)
 {
     private static readonly Dictionary<string, TestKind> Operators = ByName(Enum.GetValues<TestKind>());
     private static readonly Dictionary<string, Reading> Readings = ByName(Enum.GetValues<Reading>()[1..^1]),
@@ -25,22 +24,8 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
 
     private int _conditions;
 
-    /// <summary>Whether it has read something that release 0.4.0 refuses.</summary>
-    public bool HasNews { get; private set; }
-
-    public static QueryParser For(ValueFilter filter) =>
-        new(filter.IsAfter040 ? Dialect.None : Dialect.Of040, isStored: true);
-
     /// <summary>Reads the fields of a stored index.</summary>
     public static Field[] ReadFields(string json) => new QueryParser(isStored: true).ReadIndex(json);
-
-    /// <summary>Whether a node of 0.4.0 would fail on the fields of an index. Every node reads them.</summary>
-    public static bool IsAfter040(IndexDefinition index)
-    {
-        var parser = new QueryParser(isStored: true);
-        _ = parser.ReadIndex(index.Fields);
-        return parser.HasNews;
-    }
 
     public Condition ReadCondition(byte[]? json) =>
         json is null ? Condition.Always : Read(json, "$.where", part => ReadCondition(part, level: 0));
@@ -78,17 +63,12 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
     private static bool IsSet(Dictionary<string, QueryPart> members, string name) =>
         members.TryGetValue(name, out var flag) && flag.AsFlag();
 
-    private Field? ReadAggregate(byte[]? json, string place, Dictionary<string, Reading> readings)
-    {
-        HasNews |= json is not null;
-        return json is null ? null : Read(json, place, part => ReadSingle(part, part.AsObject(OfField), readings));
-    }
+    private Field? ReadAggregate(byte[]? json, string place, Dictionary<string, Reading> readings) =>
+        json is null ? null : Read(json, place, part => ReadSingle(part, part.AsObject(OfField), readings));
 
     private Ordering[] ReadOrderings(QueryPart order)
     {
-        var isList = order.Json.ValueKind == JsonValueKind.Array;
-        HasNews |= isList;
-        var parts = isList ? order.AsList(QueryLimits.MaxOrderFields) : [order];
+        var parts = order.Json.ValueKind == JsonValueKind.Array ? order.AsList(QueryLimits.MaxOrderFields) : [order];
         if (parts is [])
             throw order.Wrong("needs a field, such as {\"path\":\"$.total\"}");
         return Array.ConvertAll(parts, part =>
@@ -97,7 +77,6 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
             var hasRanks = members.TryGetValue("ranks", out var ranks);
             if (hasRanks && members.ContainsKey("as"))
                 throw ranks.Wrong("cannot be combined with as");
-            HasNews |= hasRanks;
             return new Ordering(
                 ReadSingle(part, members, Readings),
                 IsSet(members, "descending"),
@@ -118,7 +97,6 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
             throw part.Wrong($"is deeper than {QueryLimits.MaxLevels} levels, which is the limit");
         if (word is null)
         {
-            HasNews = true;
             var list = ReadSingle(part, part.AsObject(OfAny), OfLists);
             return new AnyElement(list, ReadCondition(members["any"], level + 1));
         }
@@ -156,9 +134,8 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
             : new(field, tests);
     }
 
-    private FieldTest ReadTest(TestKind kind, QueryPart operand, Reading reading)
+    private static FieldTest ReadTest(TestKind kind, QueryPart operand, Reading reading)
     {
-        HasNews |= kind is TestKind.Contains or TestKind.EndsWith;
         var isOfText = kind is TestKind.StartsWith or TestKind.Contains or TestKind.EndsWith;
         var problem = (kind, operand.Json.ValueKind) switch
         {
@@ -200,7 +177,6 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
         var path = ReadPath(text, read);
         if (read is not null && read.TryGetValue("unset", out var unset))
             path = path.With(Array.ConvertAll(unset.AsList(path.Length), ReadUnset));
-        HasNews |= read is not null || reading is not (Reading.Value or Reading.Time) || path.HasQuotes;
         return new(
             path,
             reading,
@@ -214,7 +190,7 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
     private FieldPath ReadPath(QueryPart path, Dictionary<string, QueryPart>? read)
     {
         var dialect = read is null
-            ? plain
+            ? Dialect.None
             : Dialect.Typed
                 | (IsSet(read, "ignoreCase") ? Dialect.IgnoresCase : Dialect.None)
                 | (IsSet(read, "refs") ? Dialect.FollowsRefs : Dialect.None);
@@ -228,15 +204,15 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
         }
     }
 
-    private byte[][] ReadUnset(QueryPart step) =>
+    private static byte[][] ReadUnset(QueryPart step) =>
         Array.ConvertAll(step.AsList(QueryLimits.MaxUnsetValues), each => ReadDefault(each, Reading.Value));
 
-    private byte[] ReadDefault(QueryPart part, Reading reading) =>
+    private static byte[] ReadDefault(QueryPart part, Reading reading) =>
         part.Raw.Length > QueryLimits.MaxDefaultBytes
             ? throw part.Wrong($"has {part.Raw.Length} bytes; the limit is {QueryLimits.MaxDefaultBytes}")
             : ReadScalar(part, reading);
 
-    private byte[] ReadScalar(QueryPart part, Reading reading)
+    private static byte[] ReadScalar(QueryPart part, Reading reading)
     {
         var problem = (reading, part.Json.ValueKind) switch
         {
@@ -247,7 +223,6 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
                 "must be a time of RFC 3339, such as \"2030-01-31T12:00:00Z\", or a date",
             _ => null,
         };
-        HasNews |= reading == Reading.Time && Instants.IsDate(JsonWalk.Text(part.Raw));
         return problem is null ? part.Raw.ToArray() : throw part.Wrong(problem);
     }
 }

@@ -80,10 +80,6 @@ public sealed class MemoryGuard(string node, long budgetBytes)
         }
     }
 
-    /// <summary>Has no effect.</summary>
-    [Obsolete("Every node of a cluster knows ErrorCode.MemoryFull.")]
-    public bool HasOlderPeers { get; set; }
-
     /// <summary>Why the node refuses writes, with figures and remedies; null while it takes them.</summary>
     public string? FullReason => Level >= MemoryLevel.Full ? Describe() : null;
 

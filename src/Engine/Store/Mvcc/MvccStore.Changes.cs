@@ -20,8 +20,7 @@ public sealed partial class MvccStore
     /// limited number is kept, and the oldest are forgotten first.
     /// </summary>
     /// <param name="newest">At or above every version in the store.</param>
-    public void RememberRecent(Timestamp newest) => RememberRecent(newest, RecentVersions.MaxVersions);
-
+    /// <param name="maxVersions">The most that it keeps.</param>
     internal void RememberRecent(Timestamp newest, int maxVersions) => _recent ??= new(newest, maxVersions);
 
     /// <summary>Stops remembering recent versions and expiries.</summary>

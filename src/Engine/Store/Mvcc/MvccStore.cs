@@ -110,34 +110,6 @@ public sealed partial class MvccStore
         return false;
     }
 
-    /// <summary>Returns the newest visible version, which may be a tombstone or expired. For conflict checks.</summary>
-    public bool TryGetNewest(ReadOnlySpan<byte> key, out MvccVersion version)
-    {
-        var position = _tree.Seek(key, ulong.MaxValue);
-        if (IsAt(position, key) && IsVisible(position.Entry))
-        {
-            version = position.Entry.ToVersion(_slabs);
-            return true;
-        }
-
-        version = default;
-        return false;
-    }
-
-    /// <summary>
-    /// Whether a commit that read at <paramref name="readTimestamp"/> conflicts with a newer version of this key (first
-    /// committer wins).
-    /// </summary>
-    /// <exception cref="InvalidOperationException">
-    /// <see cref="CanReadAt"/> is false, so the conflicting version may have been collected.
-    /// </exception>
-    public bool HasVersionAbove(ReadOnlySpan<byte> key, Timestamp readTimestamp)
-    {
-        ThrowIfCollected(readTimestamp);
-        var position = _tree.Seek(key, ulong.MaxValue);
-        return IsAt(position, key) && position.Entry.Timestamp > readTimestamp.Value;
-    }
-
     /// <summary>
     /// Adds the versions of an interval of keys and a time interval, including tombstones and expired ones, ordered by
     /// key and then newest first. It examines every version of these keys, unless the whole store has none as new.
@@ -209,24 +181,11 @@ public sealed partial class MvccStore
         }
     }
 
-    /// <summary>Adds the visible versions of a key, newest first, including tombstones and expired ones.</summary>
-    /// <param name="key">The routing key.</param>
-    /// <param name="limit">The most versions to add.</param>
-    /// <param name="into">Receives the versions.</param>
-    /// <returns>The number of added versions.</returns>
-    public int History(ReadOnlySpan<byte> key, int limit, List<MvccVersion> into) =>
-        History(key, Timestamp.Max, limit, into);
-
     /// <summary>
-    /// Does the same for the versions up to a timestamp. It must be above <see cref="GcThreshold"/>, unless nothing was
-    /// ever collected.
-    /// </summary>
-    public int History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into) =>
-        History(key, upTo, limit, into, changesOnly: false);
-
-    /// <summary>
-    /// Does the same. With <paramref name="changesOnly"/> it leaves out the tombstones of a key that did not exist. A
-    /// transaction leaves these, and needs them to conflict with other writers.
+    /// Adds the visible versions of a key up to a timestamp, newest first, including tombstones and expired ones, and
+    /// returns their number. The timestamp must be above <see cref="GcThreshold"/>, unless nothing was ever collected.
+    /// With <paramref name="changesOnly"/> it leaves out the tombstones of a key that did not exist. A transaction
+    /// leaves these, and needs them to conflict with other writers.
     /// </summary>
     internal int History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into, bool changesOnly)
     {
@@ -267,23 +226,11 @@ public sealed partial class MvccStore
     /// <param name="reverse">Whether to scan in descending order.</param>
     /// <param name="keysOnly">Whether to omit the values.</param>
     /// <param name="into">Receives the rows.</param>
+    /// <param name="finder">Is told each key that the scan passes.</param>
     /// <exception cref="InvalidOperationException">
     /// <see cref="CanReadAt"/> is false. Callers must check it first.
     /// </exception>
-    public MvccScanResult Scan(
-        ReadOnlySpan<byte> start,
-        ReadOnlySpan<byte> end,
-        bool hasEnd,
-        Timestamp at,
-        int limit,
-        int maxBytes,
-        bool reverse,
-        bool keysOnly,
-        List<MvccRow> into
-    ) => ScanAndReport(start, end, hasEnd, at, limit, maxBytes, reverse, keysOnly, into, finder: null);
-
-    /// <summary>Does the same, and reports each key that it passes to a finder.</summary>
-    internal MvccScanResult ScanAndReport(
+    internal MvccScanResult Scan(
         ReadOnlySpan<byte> start,
         ReadOnlySpan<byte> end,
         bool hasEnd,
@@ -293,7 +240,7 @@ public sealed partial class MvccStore
         bool reverse,
         bool keysOnly,
         List<MvccRow> into,
-        DeadKeyFinder? finder
+        DeadKeyFinder? finder = null
     )
     {
         ThrowIfCollected(at);

@@ -19,19 +19,17 @@ public sealed partial class WriteAheadLog
     /// <param name="epoch">The epoch of that record.</param>
     /// <param name="timestamp">No record up to <paramref name="lsn"/> has a larger timestamp.</param>
     /// <param name="meta">The owner's description of the state, at most 16 MiB.</param>
+    /// <param name="hasRuns">Whether the checkpoint names runs.</param>
     /// <exception cref="ArgumentException">The LSN is zero, or the meta is too long.</exception>
     /// <exception cref="InvalidOperationException">Another snapshot is being installed; dispose it first.</exception>
     /// <exception cref="DiskFullException">The disk is full. The log continues.</exception>
     /// <exception cref="WalBrokenException">The log is broken.</exception>
-    public SnapshotInstall BeginInstall(Lsn lsn, Epoch epoch, Timestamp timestamp, ReadOnlyMemory<byte> meta) =>
-        BeginInstall(lsn, epoch, timestamp, meta, hasRuns: false);
-
     internal SnapshotInstall BeginInstall(
         Lsn lsn,
         Epoch epoch,
         Timestamp timestamp,
         ReadOnlyMemory<byte> meta,
-        bool hasRuns
+        bool hasRuns = false
     )
     {
         ThrowIfBroken();

@@ -358,10 +358,7 @@ internal sealed partial class ClusterView(
             await meta.TryChangeAsync(snapshot, row with { AwaitedNodes = null }, [], cancellationToken);
     }
 
-    public Task CollectGarbageAsync(CancellationToken cancellationToken) =>
-        CollectGarbageAndListPendingAsync(cancellationToken);
-
-    public async Task<IReadOnlyList<RangeId>> CollectGarbageAndListPendingAsync(CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<RangeId>> CollectGarbageAsync(CancellationToken cancellationToken)
     {
         // A leader counts the retention back from its own clock, which may be behind this one.
         var asked = clock.Now().Add(-clock.MaxOffset);
@@ -430,9 +427,6 @@ internal sealed partial class ClusterView(
 
     private Task CommandAsync(RangeId range, Func<IKeyRangeGrain, Task> command, CancellationToken cancellationToken) =>
         command(grains.GetGrain<IKeyRangeGrain>(range.Value)).WaitAsync(cancellationToken).OrThrowAsync(Unanswered);
-
-    public Task<string?> GetReadinessAsync(CancellationToken cancellationToken) =>
-        GetReadinessAsync(readsSuffice: false, cancellationToken);
 
     public Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) =>
         Task.FromResult(

@@ -127,48 +127,9 @@ public sealed class RingDiffTests
     }
 
     [Fact]
-    public void Moves_are_the_replicas_that_placement_changes_with_their_keys_and_bytes()
-    {
-        var before = new HashRing(1, [new("a", 1), new("b", 1), new("c", 1)]);
-        var after = new RingChange([new("d", 1)], [], NoWeights).ApplyTo(before);
-        var placed = RingGen.NewRanges(120);
-        RingRange[] ranges =
-        [
-            .. RingGen
-                .Carried(placed, RangePlacement.Assign(before, placed, 2))
-                .Select(range => range with { Keys = range.Id.Value * 10, Bytes = range.Id.Value * 1_000 }),
-        ];
-        var moves = RingDiff.Moves(ranges, after, 2);
-        Assert.InRange(moves.Count, 50, 70);
-        Assert.All(moves, move =>
-        {
-            Assert.Equal("d", move.To);
-            Assert.Contains(move.From, ranges[move.Range - 1].Replicas);
-            Assert.Equal((move.Range * 10, move.Range * 1_000), (move.Keys, move.Bytes));
-        });
-        Assert.Equal(moves.Count, moves.Select(move => move.Range).Distinct().Count());
-    }
-
-    [Fact]
-    public void More_replicas_are_moves_without_origin_and_fewer_without_destination()
-    {
-        var ring = new HashRing(1, [new("a", 1), new("b", 1), new("c", 1)]);
-        var one = RingGen.NewRanges(9);
-        one = RingGen.Carried(one, RangePlacement.Assign(ring, one, 1));
-        var more = RingDiff.Moves(one, ring, 3);
-        Assert.Equal(18, more.Count);
-        Assert.All(more, move => Assert.True(move.From is null && move.To is not null));
-        var three = RingGen.Carried(one, RangePlacement.Assign(ring, one, 3));
-        var fewer = RingDiff.Moves(three, ring, 1);
-        Assert.Equal(18, fewer.Count);
-        Assert.All(fewer, move => Assert.True(move.From is not null && move.To is null));
-    }
-
-    [Fact]
     public void Fewer_than_one_replica_is_an_error()
     {
         var ring = new HashRing(1, [new("a", 1)]);
         Assert.Throws<ArgumentOutOfRangeException>(() => RingDiff.Compare(ring, ring, 0));
-        Assert.Throws<ArgumentOutOfRangeException>(() => RingDiff.Moves([], ring, 0));
     }
 }

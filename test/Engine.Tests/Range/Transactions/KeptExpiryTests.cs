@@ -147,6 +147,5 @@ public sealed class KeptExpiryTests
         new()
         {
             Writes = [new TransactWrite("", RangeRig.Put(key, "", timeToLive: timeToLive), 1)],
-            AsOf = RangeTransact.KeepsExpiry,
         };
 }

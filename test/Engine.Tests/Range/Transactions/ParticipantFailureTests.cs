@@ -108,7 +108,7 @@ public sealed class ParticipantFailureTests
         trio.Cut("node3", "node1"); // the records arrive and the answers do not
         var preparing = first.PrepareAsync(prepare).AsTask();
         var repeating = first.PrepareAsync(prepare).AsTask();
-        var committing = first.CommitAsync(RangeCommit.Alone(Work(b, "b"))).AsTask();
+        var committing = first.CommitAsync(new RangeCommit(Work(b, "b"), [], Timestamp.Zero)).AsTask();
         trio.Pass(100);
         trio.Isolate("node1");
 
@@ -127,7 +127,7 @@ public sealed class ParticipantFailureTests
             (committing.Answered().Failure!.Outcome, committing.Answered().Failure!.Transaction)
         );
         var prepared = trio.Run(second.PrepareAsync(prepare).AsTask()).PrepareTimestamp;
-        var commit = trio.Run(second.CommitAsync(RangeCommit.Alone(Work(b, "b"))).AsTask()).CommitTimestamp;
+        var commit = trio.Run(second.CommitAsync(new RangeCommit(Work(b, "b"), [], Timestamp.Zero)).AsTask()).CommitTimestamp;
         Assert.False(prepared.IsZero || commit.IsZero);
         Assert.Equal(commit, second.Replica.FindOutcome(b));
         Assert.Equal(commit, trio.Run(trio.BeginRead(second, "b")).Version);

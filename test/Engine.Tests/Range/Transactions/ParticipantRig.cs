@@ -68,7 +68,7 @@ internal sealed class ParticipantRig(RangeRig range)
     public void Abort(TransactionId id) => Resolve(id, Timestamp.Zero);
 
     public Task<RangeCommitResult> BeginCommit(TransactionWork work) =>
-        Range.Leader.CommitAsync(RangeCommit.Alone(work)).AsTask();
+        Range.Leader.CommitAsync(new RangeCommit(work, [], Timestamp.Zero)).AsTask();
 
     public RangeCommitResult Commit(TransactionWork work) => Flushed(BeginCommit(work));
 

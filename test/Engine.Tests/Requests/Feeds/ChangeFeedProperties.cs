@@ -176,7 +176,7 @@ public sealed class ChangeFeedProperties
             )
                 return; // it would wait
             var work = WorkOf(keys, size);
-            var committing = _rig.Leader.CommitAsync(RangeCommit.Alone(work)).AsTask();
+            var committing = _rig.Leader.CommitAsync(new RangeCommit(work, [], Timestamp.Zero)).AsTask();
             _rig.Flush();
             if (committing.Answered() is { Failure: null } result)
                 _committed.AddRange(keys.Select(key => (result.CommitTimestamp, key.ToString(), work.Transaction)));

@@ -52,7 +52,7 @@ public sealed class LeaseReaperTests
     )
     {
         var reaper = new LeaseReaper();
-        var lease = LeaseRows.Of("leases", LeaseId.New(region: null, TimeSpan.FromSeconds(timeToLive)));
+        var lease = LeaseRows.Of("leases", LeaseId.New(region: null, TimeSpan.FromSeconds(timeToLive), secret: 1));
         reaper.NoteRenewal(lease, Timestamp.Zero.Next, TimeSpan.Zero, TimeSpan.FromSeconds(age));
         for (var now = TimeSpan.Zero; now.TotalSeconds < timeToLive + 7_200; now += ReaperDriver.Interval)
         {

@@ -13,14 +13,8 @@ public sealed class DialectTests
     [Theory]
     [InlineData("{'path':'$.a','as':'time','eq':'2030-01-31T00:00:00Z'}", "{'a':'2030-01-31'}")]
     [InlineData("{'path':'$.a[*]','eq':1}", "{'a':{'$values':[1]}}")]
-    public void A_query_that_began_in_the_old_dialect_keeps_its_meaning_on_later_pages(string where, string value)
-    {
-        var request = new QueryRequest("k") { Where = Bytes(where) };
-        var cursor = new QueryPosition(new(1), ResumeKey: [], Guid.Empty, EntriesAt: default) { IsOf040 = true };
-
-        Assert.True(ParsedQuery.Of(request).Where.Holds(Bytes(value)));
-        Assert.False(ParsedQuery.Of(request with { From = cursor }).Where.Holds(Bytes(value)));
-    }
+    public void A_plain_query_takes_a_date_for_a_time_and_values_for_a_list(string where, string value) =>
+        Assert.True(ParsedQuery.Of(new("k") { Where = Bytes(where) }).Where.Holds(Bytes(value)));
 
     [Theory]
     [InlineData("{'path':'$[\\'a.b\\'][0][\\'\\']','eq':1}", "{'a.b':[{'':1}]}", "{'a':{'b':[{'':1}]}}")]
@@ -47,7 +41,6 @@ public sealed class DialectTests
         var entries = new IndexLayout(index).EntriesOf("k"u8, Bytes("{'tags':{'*':true}}"));
 
         Assert.Equal([IndexLayout.EntryMark, SortKey.True, (byte)'k'], Assert.Single(entries));
-        Assert.False(QueryParser.IsAfter040(index));
     }
 
     [Fact]

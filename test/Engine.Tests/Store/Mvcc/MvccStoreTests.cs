@@ -63,19 +63,6 @@ public sealed class MvccStoreTests
     }
 
     [Fact]
-    public void Conflicts_are_versions_above_the_read_timestamp_tombstones_included()
-    {
-        var store = new MvccStore();
-        Assert.False(store.HasVersionAbove(Key, new(0)));
-        Put(store, Key, 10, "ten");
-        Delete(store, Key, 20);
-
-        Assert.True(store.HasVersionAbove(Key, new(19)));
-        Assert.False(store.HasVersionAbove(Key, new(20)));
-        Assert.False(store.HasVersionAbove("other"u8, new(0)));
-    }
-
-    [Fact]
     public void Changes_of_an_interval_are_its_versions_in_an_interval_of_time() =>
         Gen.Select(
                 Gen.Select(Gen.Int[0, 6], Gen.ULong[1, 40]).Array[0, 60],
@@ -142,7 +129,6 @@ public sealed class MvccStoreTests
         Assert.True(store.CanReadAt(new(20)));
         Assert.False(store.CanReadAt(new(19)));
         Assert.Throws<InvalidOperationException>(() => store.TryGet(Key, new(19), out _));
-        Assert.Throws<InvalidOperationException>(() => store.HasVersionAbove(Key, new(19)));
         Assert.Throws<InvalidOperationException>(() => store.Scan([], [], false, new(19), 1, 1, false, false, []));
     }
 

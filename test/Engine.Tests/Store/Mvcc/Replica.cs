@@ -16,7 +16,7 @@ internal sealed class Replica
     private (int StartLsn, List<byte[]> Blocks) _checkpoint = (0, []);
     private (int StartLsn, List<byte[]> Blocks, MvccCheckpointCursor Cursor)? _writing;
 
-    public Replica() => Store.RememberRecent(Timestamp.Zero);
+    public Replica() => Store.RememberRecent(Timestamp.Zero, RecentVersions.MaxVersions);
 
     public MvccStore Store { get; private set; } = new();
 
@@ -97,7 +97,7 @@ internal sealed class Replica
         }
 
         Assert.Equal(Model.GcThreshold, Store.GcThreshold.Value);
-        Store.RememberRecent(new(Model.NewestTimestamp));
+        Store.RememberRecent(new(Model.NewestTimestamp), RecentVersions.MaxVersions);
     }
 
     /// <summary>Reads a key and keeps the memory, to be compared at the end.</summary>

@@ -28,7 +28,6 @@ internal static class StoreComparison
             Assert.Equal(history.Count > 0, store.TryGetNewest(key, out var newest));
             if (history.Count > 0)
                 AssertSame(history[0], newest);
-            Assert.Equal(history.Any(version => version.Timestamp > at), store.HasVersionAbove(key, new(at)));
         }
     }
 

@@ -40,5 +40,5 @@ public class RingChangeBenchmarks
     public RingPlanFractions Compare() => RingDiff.Compare(_before, _after, 3);
 
     [Benchmark]
-    public IReadOnlyList<PlannedMove> MovesOf1000Ranges() => RingDiff.Moves(_ranges, _after, 3);
+    public int Place1000Ranges() => RangePlacement.Assign(_after, _ranges, 3).Count;
 }

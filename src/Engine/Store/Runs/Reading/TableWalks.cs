@@ -16,7 +16,7 @@ internal sealed class TableWalks(MvccStore table) : IVersionWalks
         var empty = table.EmptyIntervals;
         var finder = new DeadKeyFinder(empty.MinKeys, slice.IsReverse);
         var result = SkippingScans.Scan(slice, empty.Subtract(new(slice.Start, slice.End), slice.At), finder, part =>
-            table.ScanAndReport(
+            table.Scan(
                 part.Start,
                 part.End,
                 part.End is not null,

@@ -26,12 +26,6 @@ public sealed class SnapshotInstall : IDisposable
         );
     }
 
-    /// <summary>The state contains every record up to and including this one.</summary>
-    public Lsn Lsn => Header.Lsn;
-
-    /// <summary>The epoch of that record.</summary>
-    public Epoch Epoch => Header.Epoch;
-
     /// <summary>No record up to <see cref="Lsn"/> has a larger timestamp.</summary>
     public Timestamp Timestamp { get; }
 

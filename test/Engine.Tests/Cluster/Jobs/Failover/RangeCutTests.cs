@@ -127,7 +127,7 @@ public sealed class RangeCutTests
         var successor = Succeed(rig, kept);
 
         var commit = rig.Flushed(
-            successor.CommitAsync(RangeCommit.Alone(rig.Work(id, id.Began, RangeRig.Put("a", "after lost")))).AsTask()
+            successor.CommitAsync(new RangeCommit(rig.Work(id, id.Began, RangeRig.Put("a", "after lost")), [], Timestamp.Zero)).AsTask()
         );
 
         Assert.Equal((ErrorCode.TransactionExpired, "kept"), (commit.Failure?.Code, Read(rig, successor, "a")));

@@ -1,4 +1,0 @@
-using System.Runtime.CompilerServices;
-using GrainDb.Grains.Hosting;
-
-[assembly: TypeForwardedTo(typeof(NodeStartException))]
