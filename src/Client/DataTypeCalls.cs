@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using GrainDb.Client.Core;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
 

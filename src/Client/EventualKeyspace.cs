@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using GrainDb.Client.Core;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
 
@@ -41,19 +42,19 @@ public sealed class EventualKeyspace<T>
     {
         var answer = await SendAsync(
             "get",
-            Call.Harmless(HttpMethod.Get, PathOf(key)).Exact(_format.IsExact),
+            Call.Harmless(HttpMethod.Get, PathOf(key)).Exact(_format.KeepsBytes),
             cancellationToken
         );
         var context = answer.Header(Call.ContextHeader);
         if (answer.Failure?.Code == Failure.KeyNotFound)
             return new([], context);
         if (answer.Require().Status != HttpStatusCode.MultipleChoices)
-            return new([_format.ReadAsReleased(key, new Blob(answer.Body, answer.MediaType))], context)
+            return new([_format.Read(key, new Blob(answer.Body, answer.MediaType))], context)
             {
                 ExpiresAt = answer.ExpiresAt,
             };
         var rows = answer.Read(WireJson.Default.SiblingsDocument).Siblings;
-        return new([.. rows.Select(row => _format.ReadAsReleased(key, row.ReadValue()))], context)
+        return new([.. rows.Select(row => _format.Read(key, row.ReadValue()))], context)
         {
             ExpiresAt = rows.Exists(row => row.ExpiresAt is null) ? null : rows.Max(row => row.ExpiresAt),
         };
@@ -119,18 +120,11 @@ public sealed class EventualKeyspace<T>
         var found = await GetAsync(key, cancellationToken);
         var value = merge(found.Values);
 
-        // Nodes of earlier versions ignore the header, and take the time that is left by this program's clock.
-        var call = Put(key, value, found.Context, found.ExpiresAt is { } end ? TimeUntil(end) : null)
+        var call = Put(key, value, found.Context, ttl: null)
             .With(Call.ExpiresAtHeader, found.ExpiresAt?.ToString("O", CultureInfo.InvariantCulture));
         (await SendAsync("put", call, cancellationToken)).Require();
         return value;
     }
-
-    /// <summary>The time from now to an expiry, within the bounds of a <c>ttl</c>.</summary>
-    private static TimeSpan TimeUntil(DateTimeOffset end) =>
-        TimeSpan.FromTicks(
-            Math.Clamp((end - DateTimeOffset.UtcNow).Ticks, TimeSpan.TicksPerSecond, 3650 * TimeSpan.TicksPerDay)
-        );
 
     private Call Put(Key key, T value, string? context, TimeSpan? ttl)
     {

@@ -1,17 +1,20 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Client.Core;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Leasing;
 using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Core.Values;
 using GrainDb.Client.Http;
-using GrainDb.Client.Leasing;
+using GrainDb.Client.Remote;
 using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
 
 /// <summary>
-/// A GrainDb database over HTTP. Make one and use it everywhere: it is thread-safe and keeps its connections. A request
+/// A GrainDb database. Make one and use it everywhere: it is thread-safe and keeps its connections. In a silo with a
+/// node, dependency injection gives you one that calls that node without HTTP. A request
 /// that fails is sent again, to another endpoint if there is one. Writes of strong keyspaces and increments of counters
 /// still take effect once. Other writes of eventual keyspaces can take effect twice: the first attempt can appear after
 /// a later write or removal.
@@ -25,10 +28,6 @@ public sealed class GrainDbClient : IDisposable
 
     private const string TransactionOperation = "transaction";
     private const string NeedsReflection = ValueJson.NeedsReflection;
-
-    private static readonly BlobFormat Blobs = new();
-
-    private readonly Transport _transport;
 
     /// <summary>Connects to a database.</summary>
     /// <param name="connectionString">
@@ -46,19 +45,30 @@ public sealed class GrainDbClient : IDisposable
         : this(new Transport(GrainDbClientOptions.Check(options), CreateHandler(options), TimeProvider.System)) { }
 
     internal GrainDbClient(Transport transport)
+        : this(new HttpBackend(transport)) { }
+
+    internal GrainDbClient(IBackend backend)
     {
-        _transport = transport;
-        Sagas = new SagaClient(transport);
+        Backend = backend;
+        Sagas = new SagaClient(backend.Sagas);
     }
 
     /// <summary>Business processes over several services.</summary>
     public SagaClient Sagas { get; }
 
-    internal Transport Transport => _transport;
+    internal IBackend Backend { get; }
+
+    /// <summary>For eventual keyspaces, which only HTTP serves.</summary>
+    internal Transport Transport =>
+        (Backend as HttpBackend)?.Transport
+        ?? throw new NotSupportedException(
+            "The client of a silo's own node has no eventual keyspaces. Set HttpPort in AddGrainDb, "
+                + "and use a client of that port, which AddKeyedGrainDbClient registers."
+        );
 
     /// <summary>A keyspace whose values are text or other bytes.</summary>
     /// <param name="name">Its name.</param>
-    public Keyspace<Blob> Keyspace(string name) => new(_transport, name, Blobs);
+    public Keyspace<Blob> Keyspace(string name) => new(Backend, name, BlobFormat.Instance);
 
     /// <summary>A keyspace whose values are stored as JSON.</summary>
     /// <typeparam name="T">Type of the values.</typeparam>
@@ -69,7 +79,7 @@ public sealed class GrainDbClient : IDisposable
     public Keyspace<T> Keyspace<T>(string name, JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
-        return new(_transport, name, new JsonFormat<T>(type));
+        return new(Backend, name, new JsonFormat<T>(type));
     }
 
     /// <summary>A keyspace whose values are stored as JSON.</summary>
@@ -102,7 +112,7 @@ public sealed class GrainDbClient : IDisposable
 
     /// <summary>An eventual keyspace whose values are text or other bytes.</summary>
     /// <param name="name">Its name. Every database has <c>cache</c>.</param>
-    public EventualKeyspace<Blob> EventualKeyspace(string name) => new(_transport, name, Blobs);
+    public EventualKeyspace<Blob> EventualKeyspace(string name) => new(Transport, name, BlobFormat.Instance);
 
     /// <summary>An eventual keyspace whose values are stored as JSON.</summary>
     /// <typeparam name="T">Type of the values.</typeparam>
@@ -111,7 +121,7 @@ public sealed class GrainDbClient : IDisposable
     public EventualKeyspace<T> EventualKeyspace<T>(string name, JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
-        return new(_transport, name, new JsonFormat<T>(type));
+        return new(Transport, name, new JsonFormat<T>(type));
     }
 
     /// <summary>
@@ -126,17 +136,17 @@ public sealed class GrainDbClient : IDisposable
 
     /// <summary>An eventual keyspace of counters.</summary>
     /// <param name="name">Its name.</param>
-    public CounterKeyspace Counters(string name) => new(new(_transport, name, DataTypeCalls.Counter));
+    public CounterKeyspace Counters(string name) => new(new(Transport, name, DataTypeCalls.Counter));
 
     /// <summary>An eventual keyspace of sets.</summary>
     /// <param name="name">Its name.</param>
-    public SetKeyspace Sets(string name) => new(new(_transport, name, "orset"));
+    public SetKeyspace Sets(string name) => new(new(Transport, name, "orset"));
 
     /// <summary>An eventual keyspace of maps whose values are stored as JSON.</summary>
     /// <typeparam name="T">Type of the values.</typeparam>
     /// <param name="name">Its name.</param>
     /// <param name="type">Describes the type.</param>
-    public MapKeyspace<T> Maps<T>(string name, JsonTypeInfo<T> type) => new(new(_transport, name, "lwwmap"), type);
+    public MapKeyspace<T> Maps<T>(string name, JsonTypeInfo<T> type) => new(new(Transport, name, "lwwmap"), type);
 
     /// <summary>
     /// An eventual keyspace of maps whose values are stored as JSON. It finds their members by reflection, and names
@@ -153,7 +163,7 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="name">Its name.</param>
     /// <param name="type">Describes the type.</param>
     public RegisterKeyspace<T> Registers<T>(string name, JsonTypeInfo<T> type) =>
-        new(new(_transport, name, "register"), type);
+        new(new(Transport, name, "register"), type);
 
     /// <summary>
     /// An eventual keyspace of registers whose values are stored as JSON. It finds their members by reflection, and
@@ -227,47 +237,36 @@ public sealed class GrainDbClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(regions);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        var policy = KeyspaceRequest.PolicyOf(kind);
-        var body = KeyspaceRequest.Write(policy, regions, retention);
-        var call = Call.Write(
-            HttpMethod.Put,
-            $"/v1/keyspaces/{UrlPath.Segment(name)}",
-            body: body,
-            mediaType: "application/json"
-        );
-        var answer = await _transport.SendAsync(call.Named("create", name), cancellationToken);
-        if (answer.Failure?.Code is Failure.KeyspaceExists or Failure.Forbidden)
+        var settings = KeyspaceRequest.Write(KeyspaceRequest.PolicyOf(kind), regions, retention);
+        try
         {
-            // The server also refuses if only settings differ, which an operator may have changed. A key that is no
-            // operator's then gets forbidden, and from nodes before 0.7.0 it always does.
-            var existing = await _transport.SendAsync(
-                Call.Harmless(HttpMethod.Get, call.Path).Named("describe", name),
-                cancellationToken
-            );
-            if (existing.Failure is not null && answer.Failure.Code == Failure.Forbidden)
-                answer.Require();
-            if (
-                existing.Read(WireJson.Default.KeyspaceDocument)
-                == new KeyspaceDocument(policy is null ? "strong" : "eventual", policy)
-            )
-                return;
+            await Backend.Catalog.CreateKeyspaceAsync(name, settings, cancellationToken);
+        }
+        catch (GrainDbException refusal) when (refusal.Code is Failure.KeyspaceExists or Failure.Forbidden)
+        {
+            // The database also refuses if only settings differ, which an operator may have changed. An API key that is
+            // no operator's then gets forbidden.
+            if (await FindKindAsync(refusal) != kind)
+                throw;
         }
 
-        answer.Require();
+        async Task<KeyspaceKind?> FindKindAsync(GrainDbException refusal)
+        {
+            try
+            {
+                return await Backend.Catalog.GetKindAsync(name, cancellationToken);
+            }
+            catch (GrainDbException failed) when (refusal.Code == Failure.Forbidden && !failed.Failure.IsTemporary)
+            {
+                return null;
+            }
+        }
     }
 
     /// <summary>Lists the keyspaces that the client's API key can see, by name.</summary>
     /// <param name="cancellationToken">Ends the call.</param>
-    public async Task<IReadOnlyList<KeyspaceInfo>> ListKeyspacesAsync(CancellationToken cancellationToken = default)
-    {
-        var call = Call.Harmless(HttpMethod.Get, "/v1/keyspaces").Named("list_keyspaces");
-        var list = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.KeyspaceList);
-        return list.Keyspaces.ConvertAll(each => new KeyspaceInfo(
-            each.Name,
-            KeyspaceRequest.KindOf(each.Conflict),
-            each.System
-        ));
-    }
+    public Task<IReadOnlyList<KeyspaceInfo>> ListKeyspacesAsync(CancellationToken cancellationToken = default) =>
+        Backend.Catalog.ListKeyspacesAsync(cancellationToken);
 
     /// <summary>
     /// Names the keys at which a strong keyspace is split, and stays split although its ranges are empty. They replace
@@ -287,13 +286,7 @@ public sealed class GrainDbClient : IDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(splitKeys);
-        var call = Call.Write(
-            HttpMethod.Patch,
-            $"/v1/keyspaces/{UrlPath.Segment(name)}",
-            body: KeyspaceRequest.WriteSplitKeys(splitKeys),
-            mediaType: "application/json"
-        );
-        (await _transport.SendAsync(call.Named("set_split_keys", name), cancellationToken)).Require();
+        await Backend.Catalog.SetSplitKeysAsync(name, KeyspaceRequest.WriteSplitKeys(splitKeys), cancellationToken);
     }
 
     /// <summary>Deletes a keyspace with all its keys and their history.</summary>
@@ -305,9 +298,7 @@ public sealed class GrainDbClient : IDisposable
     public async Task DeleteKeyspaceAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        var escaped = UrlPath.Segment(name);
-        var call = Call.Write(HttpMethod.Delete, $"/v1/keyspaces/{escaped}?confirm={escaped}");
-        (await _transport.SendAsync(call.Named("delete_keyspace", name), cancellationToken)).Require();
+        await Backend.Catalog.DeleteKeyspaceAsync(name, cancellationToken);
     }
 
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
@@ -367,7 +358,7 @@ public sealed class GrainDbClient : IDisposable
     )
     {
         ArgumentNullException.ThrowIfNull(request);
-        return request.SendAsync(_transport, cancellationToken);
+        return request.SendAsync(Backend, cancellationToken);
     }
 #pragma warning restore RS0026
 
@@ -376,13 +367,13 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="cancellationToken">Ends the call, and not the lease.</param>
     /// <exception cref="GrainDbException">It failed. A lease that was granted anyway ends by itself.</exception>
     public async Task<Lease> GrantLeaseAsync(TimeSpan ttl, CancellationToken cancellationToken = default) =>
-        new(await LeaseKeeper.GrantAsync(new HttpLeaseCalls(_transport), ttl, key: null, cancellationToken));
+        new(await LeaseKeeper.GrantAsync(Backend.Leases, ttl, key: null, cancellationToken));
 
     /// <summary>
     /// Closes the connections. Calls and watches that still wait end with <see cref="ObjectDisposedException"/>; a
-    /// write among them may take effect.
+    /// write among them may take effect. The client of a silo's own node ignores this, and ends with its silo.
     /// </summary>
-    public void Dispose() => _transport.Dispose();
+    public void Dispose() => Backend.Dispose();
 
     private async Task<T> ObserveAsync<T>(
         Func<Transaction, Task<T>> work,
@@ -409,24 +400,16 @@ public sealed class GrainDbClient : IDisposable
             options.RetryFor,
             static key => key.Keyspace,
             () => DelegatePace.Of(callersWork),
-            _transport.Time
+            Backend.Time
         );
         return attempts.RunAsync<T, GrainDbException>(
-            async () =>
-            {
-                var claim = attempts.Claim;
-                using var link = await TransactionLink.BeginAsync(_transport, options, claim, cancellationToken);
-                attempts.NoteBegin(
-                    couldQueue: link.TakesWrites && (claim is not { Keys: [_, ..] } || link.ClaimedKeys.Length > 0)
-                );
-                return await new Transaction(_transport, link, options, attempts).RunAsync(work, cancellationToken);
-            },
-            static failed => RetryRules.IsOverForTransaction(failed.Failure),
+            () => Transaction.AttemptAsync(Backend, work, options, attempts, cancellationToken),
+            static failed => failed.Failure.EndsTransaction,
             static failed => failed.Failure.Code == Failure.TransactionConflict ? failed.Failure.Keys : null,
             (failed, pause) =>
             {
                 ClientInstruments.CountRetry(TransactionOperation, keyspace: null, failed.Failure);
-                return _transport.PauseAsync(pause + failed.Failure.RetryAfter, cancellationToken);
+                return Backend.PauseAsync(pause + failed.Failure.RetryAfter, cancellationToken);
             }
         );
     }

@@ -1,4 +1,4 @@
-using GrainDb.Client.Http;
+using GrainDb.Client.Core;
 using GrainDb.Shared;
 
 namespace GrainDb.Client;
@@ -43,7 +43,7 @@ public sealed class GrainDbException : Exception
     /// After <c>PutManyAsync</c>: how many rows from the first are certainly stored. If any are, the outcome is
     /// not <c>NotApplied</c>. Zero after other methods.
     /// </summary>
-    public long Stored { get; private set; }
+    public long Stored { get; internal set; }
 
     /// <summary>
     /// The keys that the error is about, at most 100; none if it is about something else. The message names the first

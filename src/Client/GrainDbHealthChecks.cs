@@ -8,7 +8,8 @@ public static class GrainDbHealthChecks
 {
     /// <summary>
     /// Adds a check that asks each endpoint of a client once whether it is ready, within 2 s. It is healthy as soon as
-    /// one is. Else its description says what each one answered.
+    /// one is. Else its description says what each one answered. The client of a silo's own node asks that node. Use
+    /// the check for readiness, not for liveness: a restart does not bring a quorum back.
     /// </summary>
     /// <param name="checks">The program's health checks.</param>
     /// <param name="name">Name of the check.</param>
@@ -24,7 +25,7 @@ public static class GrainDbHealthChecks
         return checks.Add(
             new HealthCheckRegistration(
                 name,
-                provider => new ReadinessCheck(provider.GetRequiredKeyedService<GrainDbClient>(clientKey).Transport),
+                provider => new ReadinessCheck(provider.GetRequiredKeyedService<GrainDbClient>(clientKey).Backend),
                 failureStatus: null,
                 tags: null
             )

@@ -52,7 +52,7 @@ public interface IKeyspace<T>
         CancellationToken cancellationToken = default
     )
     {
-        // For classes that were written before this member. Only an exception keeps their UpdateAsync from writing.
+        // So that a fake needs only UpdateAsync. Only an exception keeps that from writing.
         ArgumentNullException.ThrowIfNull(change);
         var skipped = new OperationCanceledException("The update is skipped.");
         Entry<T>? last = null;

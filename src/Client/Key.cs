@@ -87,5 +87,7 @@ public readonly struct Key : IEquatable<Key>
     /// <summary>The key for a message.</summary>
     internal string Quoted => ErrorText.Quote(Bytes.Span);
 
+    internal Key Copy() => new(Bytes.ToArray());
+
     internal string ToBase64() => Base64Url.EncodeToString(Bytes.Span);
 }

@@ -1,6 +1,5 @@
+using GrainDb.Client.Core;
 using GrainDb.Client.Core.Leasing;
-using GrainDb.Client.Http;
-using GrainDb.Client.Leasing;
 using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
@@ -100,10 +99,9 @@ public sealed partial class Keyspace<T>
     /// <param name="cancellationToken">Ends the enumeration.</param>
     /// <exception cref="ValueFormatException">A holder's value is no <typeparamref name="T"/>.</exception>
     public IAsyncEnumerable<Entry<T>?> WatchLeaderAsync(Key key, CancellationToken cancellationToken = default) =>
-        new HttpKeyFollower(_transport, Name, key).FollowAsync(cancellationToken).Select(ReadLeader);
+        new KeyFollower(Backend, Name, key).FollowAsync(cancellationToken).Select(Format.ToEntry);
 
-    internal Keyspace<T> WithLease(string id) =>
-        new(_transport, Name, Format, _session, _level) { LeaseId = id, Rules = Rules };
+    internal Keyspace<T> WithLease(string id) => new(Backend, View, Format) { LeaseId = id, Rules = Rules };
 
     /// <summary>For a write that cannot name a lease. Its key would outlive the lease without a word.</summary>
     internal void RefuseLease(string write)
@@ -115,30 +113,17 @@ public sealed partial class Keyspace<T>
             );
     }
 
-    private string WithLeaseParameter(string path, HttpMethod method) =>
-        LeaseId is null || method != HttpMethod.Put
-            ? path
-            : Call.WithQuery(path, $"lease={Uri.EscapeDataString(LeaseId)}");
-
     private LockContender Contend(Key key, T value, TimeSpan? ttl) =>
         new(
-            new HttpLeaseCalls(_transport),
-            new(Name, key.Bytes),
+            Backend.Leases,
+            new(Name, key.Copy()),
             ttl,
             async (lease, cancellationToken) =>
                 await WithLease(lease).TryAddAsync(key, value, cancellationToken: cancellationToken) is { } version
-                    ? LockHandle.TokenOf(version)
+                    ? Versions.ToNumber(version)
                     : null,
-            new HttpKeyFollower(_transport, Name, key).WaitUntilAbsentAsync
+            new KeyFollower(Backend, Name, key).WaitUntilAbsentAsync
         );
 
-    private LockHandle HandleOf(Key key, HeldLock held) => new(new(_transport, Name, new BlobFormat()), key, held);
-
-    private Entry<T>? ReadLeader(Entry<Blob>? stored) =>
-        stored is null
-            ? null
-            : new(stored.Key, Format.Read(stored.Key, stored.Value), stored.Version, stored.ExpiresAt)
-            {
-                LeaseDigest = stored.LeaseDigest,
-            };
+    private LockHandle HandleOf(Key key, HeldLock held) => new(new(Backend, Name, BlobFormat.Instance), key, held);
 }

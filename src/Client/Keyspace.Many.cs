@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Bulk;
-using GrainDb.Client.Http;
-using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
 
@@ -26,7 +25,7 @@ public sealed partial class Keyspace<T>
         var request = new TransactionRequest();
         foreach (var key in keys)
             request.Read(this, key);
-        var result = await request.SendAsync(_transport, cancellationToken);
+        var result = await request.SendAsync(Backend, cancellationToken);
         return [.. keys.Select(key => result.Get(this, key))];
     }
 
@@ -55,7 +54,7 @@ public sealed partial class Keyspace<T>
             rows.Select(row =>
             {
                 // The source may use its buffers again for the next row.
-                var (key, blob) = (new Key(row.Key.Bytes.ToArray()), Format.Write(row.Key, row.Value));
+                var (key, blob) = (row.Key.Copy(), Format.Write(row.Key, row.Value));
                 return (key, blob with { Bytes = blob.Bytes.ToArray() }, key.Bytes.Length + blob.Bytes.Length);
             }),
             Rules.Length,
@@ -64,7 +63,7 @@ public sealed partial class Keyspace<T>
                 var request = new TransactionRequest();
                 foreach (var (key, blob) in batch)
                     request.PutBytes(this, key, blob, ttl);
-                return request.SendAsync(_transport, cancellationToken);
+                return request.SendAsync(Backend, cancellationToken);
             },
             (failure, stored) => (failure as GrainDbException)?.AfterStored(stored),
             cancellationToken
@@ -103,13 +102,13 @@ public sealed partial class Keyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(range);
-        var query = range.ToQuery(limit) + (Format.IsExact ? "&exact=true" : "");
-        if (range.LeavesSnapshot && !string.IsNullOrEmpty(cursor))
-            query += "&snapshot=false";
+
         // The position in a cursor is hidden from the client, so every page goes where the first one did.
-        var answer = await AskForPageAsync(query, cursor, range.FirstBound, range.IsDescending, cancellationToken);
-        var page = answer.Read(WireJson.Default.ScanPage);
-        return new([.. answer.ReadEntries(page.Items, Format)], page.Cursor, page.ReadTimestamp);
+        var request = new PageRequest(range, limit);
+        if (!string.IsNullOrEmpty(cursor))
+            request = request with { Cursor = cursor, LeavesSnapshot = range.LeavesSnapshot };
+        var page = await Backend.Keys.ScanAsync(View, request, cancellationToken);
+        return new([.. page.Rows.Select(row => Format.ToEntry(row))], page.Cursor, page.ReadTimestamp);
     }
 
     /// <summary>Reads keys in their order, without their values, from one snapshot.</summary>
@@ -121,17 +120,10 @@ public sealed partial class Keyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(range);
-        var query = $"{range.ToQuery(KeysPerPage)}&keysOnly=true";
-        var pages = ScanAnswer.ReadAllAsync(
-            range,
-            (cursor, position) => AskForPageAsync(query, cursor, position, range.IsDescending, cancellationToken),
-            readsAhead: true,
-            cancellationToken
-        );
-        await foreach (var page in pages)
+        await foreach (var page in ReadPagesAsync(new(range, KeysPerPage) { KeysOnly = true }, cancellationToken))
         {
-            foreach (var key in page.Keys)
-                yield return key;
+            foreach (var row in page.Rows)
+                yield return row.Key;
         }
     }
 
@@ -172,15 +164,14 @@ public sealed partial class Keyspace<T>
         ArgumentNullException.ThrowIfNull(range);
 
         // The snapshot holds for the whole interval only if its request names the whole interval.
-        var call = CountCall(range, asOf, cursor: null);
-        var first = await SendAsync(call, cancellationToken);
+        var first = await Backend.Keys.CountAsync(View, range, asOf, cursor: null, cancellationToken);
         if (first.Cursor is null)
-            return first.Count;
+            return first.Keys;
 
         // At a weaker level the nodes choose which replicas can serve the rest.
-        if (_level != ReadLevel.Linearizable || await TryCutAsync(range, call, cancellationToken) is not { } parts)
+        if (View.Level != ReadLevel.Linearizable || await TryCutAsync(range, first) is not { } parts)
         {
-            var sum = first.Count;
+            var sum = first.Keys;
             await foreach (var counted in PagesAsync(range, asOf, first.Cursor, cancellationToken))
             {
                 sum += counted;
@@ -199,7 +190,7 @@ public sealed partial class Keyspace<T>
         );
 
         // If the keyspace was deleted and created again meanwhile, parts have found it empty. Only a cursor is refused.
-        await SendAsync(CountCall(range, asOf, first.Cursor), cancellationToken);
+        await Backend.Keys.CountAsync(View, range, asOf, first.Cursor, cancellationToken);
         return count;
 
         async IAsyncEnumerable<long> PagesAsync(
@@ -211,14 +202,11 @@ public sealed partial class Keyspace<T>
         {
             do
             {
-                var page = await SendAsync(CountCall(keys, snapshot, cursor), token);
-                yield return page.Count;
+                var page = await Backend.Keys.CountAsync(View, keys, snapshot, cursor, token);
+                yield return page.Keys;
                 cursor = page.Cursor;
             } while (cursor is not null);
         }
-
-        async Task<CountPage> SendAsync(Call asked, CancellationToken token) =>
-            (await _transport.SendAsync(asked, token)).Read(WireJson.Default.CountPage);
     }
 
     internal async Task<long> DeleteRangeAsync(
@@ -231,12 +219,13 @@ public sealed partial class Keyspace<T>
         var (deleted, hasBegun) = (0L, false);
 
         // The first step names the whole interval, so the node can refuse bounds that look like a mistake.
-        var (first, next) = await StepAsync(range, cursor: null);
-        var parts = next is null ? null : await TryCutAsync(range, first, cancellationToken);
+        var first = await StepAsync(range, cursor: null);
+        var next = first.Cursor;
+        var parts = next is null ? null : await TryCutAsync(range, first);
 
         // A part costs a commit even if it is empty, so parts begin only after as many steps as there are parts.
         for (var steps = 1; next is not null && (parts is null || steps < parts.Count); steps++)
-            (_, next) = await StepAsync(range, next);
+            next = (await StepAsync(range, next)).Cursor;
         if (next is null)
             return deleted;
 
@@ -244,22 +233,18 @@ public sealed partial class Keyspace<T>
         foreach (var part in parts!)
         {
             string? cursor = null;
-            do (_, cursor) = await StepAsync(KeyRange.Of(part), cursor);
+            do cursor = (await StepAsync(KeyRange.Of(part), cursor)).Cursor;
             while (cursor is not null);
         }
 
         return deleted;
 
-        async Task<(Call Call, string? Cursor)> StepAsync(KeyRange keys, string? cursor)
+        async Task<IntervalStep> StepAsync(KeyRange keys, string? cursor)
         {
-            var path = $"/v1/delete/{UrlPath.Segment(Name)}?{(keys.IsAll ? "all=true" : keys.Bounds)}";
-            var call = Call.Write(HttpMethod.Post, Call.WithCursor(path, cursor), session: _session)
-                .Named("delete_range", Name)
-                .ScanningFrom(new(Name, keys.Start));
-            DeletedPage page;
+            IntervalStep step;
             try
             {
-                page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.DeletedPage);
+                step = await Backend.Keys.DeleteAsync(View, keys, cursor, cancellationToken);
             }
             catch (GrainDbException failed)
                 when (failed.Outcome == Outcome.Applied || (failed.Outcome == Outcome.NotApplied && hasBegun))
@@ -268,35 +253,25 @@ public sealed partial class Keyspace<T>
                 throw new GrainDbException(failed.Failure with { Outcome = Outcome.Unknown }, failed);
             }
 
-            (deleted, hasBegun) = (deleted + page.Deleted, true);
+            (deleted, hasBegun) = (deleted + step.Keys, true);
             progress?.Invoke(deleted);
-            return (call, page.Cursor);
+            return step;
         }
     }
 
-    private Call CountCall(KeyRange range, string? asOf, string? cursor)
-    {
-        var path = Call.WithQuery($"/v1/count/{UrlPath.Segment(Name)}", range.Bounds);
-        path = Call.WithQuery(path, asOf is null ? "" : $"asOf={Uri.EscapeDataString(asOf)}");
-        return Read(Call.WithCursor(path, cursor)).Named("count", Name).ScanningFrom(LeaderOfRead(range.Start));
-    }
+    /// <summary>Cuts an interval where its ranges begin; null if that gives no parts.</summary>
+    private static async Task<List<Interval>?> TryCutAsync(KeyRange range, IntervalStep first) =>
+        IntervalParts.Cut(range.Interval, await first.ReadRangeStartsAsync()) is { Count: > 1 } parts ? parts : null;
 
-    /// <summary>Asks the endpoint that has just answered where the ranges begin; null if that gives no parts.</summary>
-    private async Task<List<Interval>?> TryCutAsync(KeyRange range, Call answered, CancellationToken cancellationToken)
-    {
-        var starts = await _transport.Layouts.ReadStartsAsync(answered.SentTo!, Name).WaitAsync(cancellationToken);
-        return IntervalParts.Cut(range.Interval, starts) is { Count: > 1 } parts ? parts : null;
-    }
-
-    private Task<Answer> AskForPageAsync(
-        string query,
-        string? cursor,
-        Key position,
-        bool isDescending,
-        CancellationToken cancellationToken
-    )
-    {
-        var path = Call.WithCursor($"/v1/kv/{UrlPath.Segment(Name)}{query}", cursor);
-        return _transport.SendAsync(ScanFrom(position, isDescending, path).AcceptingRows(), cancellationToken);
-    }
+    private IAsyncEnumerable<StoredPage> ReadPagesAsync(PageRequest request, CancellationToken cancellationToken) =>
+        ReadAhead.PagesAsync<StoredPage>(
+            before =>
+            {
+                if (before is not null)
+                    request = request.After(before);
+                return Backend.Keys.ScanAsync(View, request, cancellationToken);
+            },
+            page => page.Cursor is null,
+            cancellationToken
+        );
 }

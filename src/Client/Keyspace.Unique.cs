@@ -1,7 +1,6 @@
+using GrainDb.Client.Core;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Unique;
-using GrainDb.Client.Http;
-using GrainDb.Client.Unique;
-using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
 
@@ -28,9 +27,9 @@ public sealed partial class Keyspace<T>
     {
         UniqueRule.RefuseSecond(Rules.Select(rule => rule.Name), name);
         var added = UniqueRule.Of(name, new(Name, prefix.Bytes), fields, (key, value) =>
-            Format.Read(new(key.Bytes), HttpUniqueStore.ToBlob(value))
+            Format.Read(new(key.Bytes), UniqueStore.ToBlob(value))
         );
-        return new(_transport, Name, Format, _session, _level) { LeaseId = LeaseId, Rules = [.. Rules, added] };
+        return new(Backend, View, Format) { LeaseId = LeaseId, Rules = [.. Rules, added] };
     }
 
     /// <summary>
@@ -49,16 +48,13 @@ public sealed partial class Keyspace<T>
         string name,
         IReadOnlyList<object?> fields,
         CancellationToken cancellationToken = default
-    )
-    {
-        var leaders = new Keyspace<Blob>(_transport, Name, new BlobFormat(), _session);
-        return FindUniqueAsync(
+    ) =>
+        FindUniqueAsync(
             name,
             fields,
-            key => leaders.ReadAsync(new(key.Bytes), cancellationToken),
+            async key => (await Backend.Keys.GetAsync(AtLeader, new(key.Bytes), asOf: null, cancellationToken)).Row,
             cancellationToken
         );
-    }
 
     /// <summary>
     /// Reserves the values that were written without the rule, and deletes the reservations of values that no key has
@@ -75,7 +71,7 @@ public sealed partial class Keyspace<T>
         CancellationToken cancellationToken = default
     )
     {
-        var store = new HttpUniqueStore(_transport, cancellationToken);
+        var store = new UniqueStore(Backend, cancellationToken);
         var duplicates = await new UniqueVerification(store, UniqueRule.Find(Rules, name)).RunAsync();
         return [.. duplicates.Select(each => (new Key(each.Key.Bytes), new Key(each.Owner.Bytes)))];
     }
@@ -84,39 +80,28 @@ public sealed partial class Keyspace<T>
     internal async Task<Entry<T>?> FindUniqueAsync(
         string name,
         IReadOnlyList<object?> fields,
-        Func<RawKey, Task<Entry<Blob>?>> read,
+        Func<RawKey, Task<StoredRow?>> read,
         CancellationToken cancellationToken
     )
     {
-        var store = new HttpUniqueStore(_transport, cancellationToken);
-        var found = await UniqueLookup.FindAsync(
-            store,
-            UniqueRule.Find(Rules, name),
-            fields,
-            read,
-            HttpUniqueStore.ToRow
-        );
-        if (found?.Read is not { } entry)
-            return null;
-        return new(entry.Key, Format.Read(entry.Key, entry.Value), entry.Version, entry.ExpiresAt)
-        {
-            LeaseDigest = entry.LeaseDigest,
-        };
+        var store = new UniqueStore(Backend, cancellationToken);
+        var found = await UniqueLookup.FindAsync(store, UniqueRule.Find(Rules, name), fields, read, UniqueStore.ToRow);
+        return Format.ToEntry(found?.Read);
     }
 
     /// <summary>Returns null if the value needs no reservation.</summary>
     internal UniquePut? ToUniquePut(Key key, Blob value) =>
-        Rules.Length == 0 ? null : UniquePut.Of(Rules, new(Name, key.Bytes), HttpUniqueStore.ToValue(value));
+        Rules.Length == 0 ? null : UniquePut.Of(Rules, new(Name, key.Bytes), UniqueStore.ToValue(value));
 
-    private async Task<PutResult> PutUniqueAsync(
+    private async Task<WriteReply> PutUniqueAsync(
         UniquePut put,
         Blob value,
         TimeSpan? ttl,
         CancellationToken cancellationToken
     )
     {
-        var (store, key) = (new HttpUniqueStore(_transport, cancellationToken), new Key(put.Key.Bytes));
-        var result = default(PutResult);
+        var (store, key) = (new UniqueStore(Backend, cancellationToken), new Key(put.Key.Bytes));
+        var result = default(WriteReply);
         return await UniqueWrite.RunAsync(store, put with { IsPlain = LeaseId is null }, CommitAsync)
             ? result
             : new(Version: null, LeaseDigest: null, Mismatch());
@@ -128,7 +113,7 @@ public sealed partial class Keyspace<T>
             else
             {
                 var request = store.ToRequest(plan).PutWithoutRules(this, key, value, ttl);
-                var sent = await request.SendAsync(_transport, cancellationToken);
+                var sent = await request.SendAsync(Backend, cancellationToken);
                 result = new(sent.IsCommitted ? sent.Version : null, LeaseDigest: null, Mismatch: null);
             }
 
@@ -147,9 +132,7 @@ public sealed partial class Keyspace<T>
     {
         try
         {
-            return (await At(ReadLevel.Linearizable).FetchAsync(key, $"asOf={version}", cancellationToken))
-                .Require()
-                .LeaseDigest;
+            return (await Backend.Keys.GetAsync(AtLeader, key, version, cancellationToken)).Row?.LeaseDigest;
         }
         catch (GrainDbException failed)
         {

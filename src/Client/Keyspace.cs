@@ -1,9 +1,8 @@
-using System.Net;
 using System.Runtime.CompilerServices;
+using GrainDb.Client.Core;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Core.Unique;
-using GrainDb.Client.Http;
-using GrainDb.Client.Watching;
 using GrainDb.Client.Wire;
 using GrainDb.Updates;
 
@@ -16,32 +15,28 @@ namespace GrainDb.Client;
 /// <typeparam name="T">Type of the values.</typeparam>
 public sealed partial class Keyspace<T> : IKeyspace<T>
 {
-    private readonly Transport _transport;
-    private readonly Session? _session;
-    private readonly ReadLevel _level;
-
-    internal Keyspace(
-        Transport transport,
-        string name,
-        ValueFormat<T> format,
-        Session? session = null,
-        ReadLevel? level = null
-    )
-    {
+    internal Keyspace(IBackend backend, string name, ValueFormat<T> format)
+        : this(backend, new ReadView(name, format.KeepsBytes, ReadLevel.Linearizable, Session: null), format) =>
         ArgumentException.ThrowIfNullOrEmpty(name);
-        Name = name;
+
+    private Keyspace(IBackend backend, ReadView view, ValueFormat<T> format)
+    {
+        Backend = backend;
+        View = view;
         Format = format;
-        _transport = transport;
-        _session = session;
-        _level = level ?? ReadLevel.Linearizable;
     }
 
     /// <summary>Its name.</summary>
-    public string Name { get; }
+    public string Name => View.Keyspace;
+
+    internal IBackend Backend { get; }
+
+    internal ReadView View { get; }
 
     internal ValueFormat<T> Format { get; }
 
-    internal Session? Session => _session;
+    /// <summary>For the reads on which a write depends, whatever the level of this keyspace is.</summary>
+    private ReadView AtLeader => View with { Level = ReadLevel.Linearizable };
 
     /// <summary>
     /// The same keyspace, whose reads see at least what the session has seen and written. The nearest replica that has
@@ -51,7 +46,11 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     public Keyspace<T> In(Session session)
     {
         ArgumentNullException.ThrowIfNull(session);
-        return new(_transport, Name, Format, session, ReadLevel.Session) { LeaseId = LeaseId, Rules = Rules };
+        return new(Backend, View with { Session = session, Level = ReadLevel.Session }, Format)
+        {
+            LeaseId = LeaseId,
+            Rules = Rules,
+        };
     }
 
     /// <summary>The same keyspace with another level for its reads.</summary>
@@ -59,15 +58,16 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     public Keyspace<T> At(ReadLevel level)
     {
         ArgumentNullException.ThrowIfNull(level);
-        return new(_transport, Name, Format, _session, level) { LeaseId = LeaseId, Rules = Rules };
+        return new(Backend, View with { Level = level }, Format) { LeaseId = LeaseId, Rules = Rules };
     }
 
     /// <summary>Reads a key.</summary>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry; null if the key does not exist.</returns>
+    /// <exception cref="ValueFormatException">The stored value is no <typeparamref name="T"/>.</exception>
     public Task<Entry<T>?> GetAsync(Key key, CancellationToken cancellationToken = default) =>
-        ValueFormatException.AsReleasedAsync(ReadAsync(key, cancellationToken));
+        ReadAsync(key, asOf: null, cancellationToken);
 
     /// <summary>Reads a key as it was.</summary>
     /// <param name="key">The key.</param>
@@ -79,24 +79,14 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     public Task<Entry<T>?> GetAsOfAsync(Key key, string timestamp, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(timestamp);
-        return ValueFormatException.AsReleasedAsync(
-            GetAsync(key, $"asOf={Uri.EscapeDataString(timestamp)}", cancellationToken)
-        );
+        return ReadAsync(key, timestamp, cancellationToken);
     }
 
     /// <summary>Tells whether a key exists, without reading its value.</summary>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public async Task<bool> ExistsAsync(Key key, CancellationToken cancellationToken = default)
-    {
-        // Not HEAD: its 404 has no body that tells a missing key from a missing keyspace.
-        var call = Read(key.PathBelow("/v1/kv", Name))
-            .With("If-None-Match", "*")
-            .Named("exists", Name)
-            .Shareable(LeaderOfRead(key));
-        var answer = await _transport.SendAsync(call, cancellationToken);
-        return answer.Failure?.Code != Failure.KeyNotFound && answer.Require() is not null;
-    }
+    public Task<bool> ExistsAsync(Key key, CancellationToken cancellationToken = default) =>
+        Backend.Keys.ExistsAsync(View, key, cancellationToken);
 
     /// <summary>Stores a value, whether or not the key exists.</summary>
     /// <param name="key">The key.</param>
@@ -112,7 +102,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         T value,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => (await PutAsync(key, value, ttl, expected: null, cancellationToken))!;
+    ) => (await StoreAsync(key, value, ttl, expected: null, found: null, cancellationToken)).Version!;
 
     /// <summary>Stores a value if the key does not exist.</summary>
     /// <param name="key">The key.</param>
@@ -192,23 +182,28 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(change);
-        await using var rounds = UpdateRounds.Begin(_transport, cancellationToken);
+        await using var rounds = Backend.BeginRounds(cancellationToken);
+        var mustQueue = Backend.Transactions.MustQueue(new(Name, key));
         while (true)
         {
-            var read = await At(ReadLevel.Linearizable).FetchAsync(key, "", cancellationToken);
-            var found = ReadEntry(key, read);
+            var (row, _) = await Backend.Keys.GetAsync(AtLeader, key, asOf: null, cancellationToken);
+            var found = Format.ToEntry(row);
             if (change(found) is not { HasValue: true, Value: var value })
                 return found;
+            if (mustQueue)
+            {
+                mustQueue = false;
+                await rounds.QueueAsync([(Name, key.Bytes)], lastDuration: TimeSpan.Zero);
+                continue;
+            }
+
             var lifetime = KeyUpdate.LifetimeOf(found is not null, found?.ExpiresAt, ttl, Ttl.Keep);
-            var row = found is null
-                ? null
-                : new RawRow(new(read.Body, read.MediaType), found.Version, found.ExpiresAt is not null);
             var (version, digest, mismatch) = await StoreAsync(
                 key,
                 value,
                 lifetime,
                 found?.Version ?? UniquePut.Absent,
-                row,
+                UniqueStore.ToRow(row),
                 cancellationToken
             );
             if (version is not null)
@@ -230,24 +225,15 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// <summary>Deletes a key, whether or not it exists.</summary>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public async Task DeleteAsync(Key key, CancellationToken cancellationToken = default) =>
-        (
-            await _transport.SendAsync(Write(HttpMethod.Delete, key, ttl: null, value: null), cancellationToken)
-        ).Require();
+    public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) =>
+        DeleteAsync(key, condition: default, cancellationToken);
 
     /// <summary>Deletes a key, and tells whether it existed.</summary>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>False if the key did not exist. Of several callers at once, only one gets true.</returns>
-    public async Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken = default)
-    {
-        // Nodes of earlier versions know this condition, but not the header GrainDb-Existed.
-        var answer = await _transport.SendAsync(
-            Write(HttpMethod.Delete, key, ttl: null, value: null).With("If-Match", "*"),
-            cancellationToken
-        );
-        return !answer.IsMismatch && answer.Require() is not null;
-    }
+    public Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken = default) =>
+        DeleteAsync(key, new(Exists: true), cancellationToken);
 
     /// <summary>Deletes a key if nobody has changed it.</summary>
     /// <param name="key">The key.</param>
@@ -256,11 +242,8 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// <returns>False if the key has another version or does not exist.</returns>
     public async Task<bool> TryDeleteAsync(Key key, string version, CancellationToken cancellationToken = default)
     {
-        var answer = await _transport.SendAsync(
-            Write(HttpMethod.Delete, key, ttl: null, value: null).With("If-Match", Quote(version)),
-            cancellationToken
-        );
-        return !answer.IsMismatch && answer.Require() is not null;
+        ArgumentException.ThrowIfNullOrEmpty(version);
+        return await DeleteAsync(key, new(version), cancellationToken);
     }
 
     /// <summary>
@@ -279,18 +262,14 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
     ) =>
-        (
-            await new TransactionRequest { Session = _session }
-                .Increment(this, key, by, ttl)
-                .SendAsync(_transport, cancellationToken)
-        ).GetNumber(this, key);
+        (await new TransactionRequest().Increment(this, key, by, ttl).SendAsync(Backend, cancellationToken)).GetNumber(
+            this,
+            key
+        );
 
     /// <summary>Reads keys in their order. All pages show one snapshot.</summary>
     /// <param name="range">Which keys; all of them by default.</param>
-    public Scan<T> ScanAsync(KeyRange? range = null) =>
-        new(_transport, Format, $"/v1/kv/{UrlPath.Segment(Name)}", range, (path, position) =>
-            ScanFrom(position, range?.IsDescending == true, path)
-        );
+    public Scan<T> ScanAsync(KeyRange? range = null) => new(Format, range, ReadPagesAsync);
 
     /// <summary>Reads the versions of a key that are still stored, the newest first.</summary>
     /// <param name="key">The key.</param>
@@ -300,25 +279,19 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        var path = key.PathBelow("/v1/history", Name);
         string? cursor = null;
         do
         {
-            var call = Call.Harmless(HttpMethod.Get, Call.WithQuery(path, cursor is null ? "" : $"cursor={cursor}"))
-                .Exact(Format.IsExact)
-                .Named("history", Name);
-            var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.HistoryPage);
-            foreach (var row in page.Versions)
-                yield return new(
-                    row.Version!,
-                    row.Time,
-                    row.Deleted,
-                    row.Deleted ? default : Format.ReadAsReleased(key, row.ReadValue()),
-                    row.ExpiresAt
-                )
+            var page = await Backend.Keys.HistoryAsync(View, key, cursor, cancellationToken);
+            foreach (var each in page.Versions)
+            {
+                var value = each.IsDeleted ? default : Format.Read(key, each.Value);
+                yield return new(each.Version, each.Time, each.IsDeleted, value, each.ExpiresAt)
                 {
-                    LeaseDigest = row.LeaseDigest,
+                    LeaseDigest = each.LeaseDigest,
                 };
+            }
+
             cursor = page.Cursor;
         } while (cursor is not null);
     }
@@ -357,58 +330,39 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         Key prefix = default,
         string? from = null,
         CancellationToken cancellationToken = default
-    ) => ChangeFeed.ReadAsync(_transport, this, prefix, from, cancellationToken);
+    ) =>
+        Backend
+            .Keys.WatchAsync(View, prefix, from, cancellationToken)
+            .Select(next => new WatchEvent<T>(next.Change is null ? null : ReadChange(next.Change), next.Cursor));
 
-    /// <summary>The first twelve hex digits of a version are the milliseconds of its commit.</summary>
     private static DateTimeOffset? ExpiryOf(string version, TimeSpan? ttl) =>
         ttl is { } time && time > TimeSpan.Zero
-            ? DateTimeOffset.FromUnixTimeMilliseconds(Convert.ToInt64(version[..12], 16) + Durations.Milliseconds(time))
+            ? Versions.ToTime(Versions.ToNumber(version)) + TimeSpan.FromMilliseconds(Durations.Milliseconds(time))
             : null;
 
-    /// <summary>The read for new methods.</summary>
-    /// <exception cref="ValueFormatException">The value has another type.</exception>
-    internal Task<Entry<T>?> ReadAsync(Key key, CancellationToken cancellationToken) =>
-        GetAsync(key, "", cancellationToken);
+    private async Task<Entry<T>?> ReadAsync(Key key, string? asOf, CancellationToken cancellationToken) =>
+        Format.ToEntry((await Backend.Keys.GetAsync(View, key, asOf, cancellationToken)).Row);
 
-    private static string Quote(string version)
+    private Change<T> ReadChange(Change<Blob> change)
     {
-        ArgumentException.ThrowIfNullOrEmpty(version);
-        return $"\"{version}\"";
+        var (key, isDeleted, stored, version, previous, expiresAt, cursor) = change;
+        var value = isDeleted ? default : Format.Read(key, stored, cursor);
+        return new(key, isDeleted, value, version, previous, expiresAt, cursor)
+        {
+            IsExpired = change.IsExpired,
+            LeaseDigest = change.LeaseDigest,
+        };
     }
 
-    private async Task<Entry<T>?> GetAsync(Key key, string parameter, CancellationToken cancellationToken) =>
-        ReadEntry(key, await FetchAsync(key, parameter, cancellationToken));
-
-    private Task<Answer> FetchAsync(Key key, string parameter, CancellationToken cancellationToken) =>
-        _transport.SendAsync(
-            Read(Call.WithQuery(key.PathBelow("/v1/kv", Name), parameter))
-                .Named("get", Name)
-                .Shareable(LeaderOfRead(key)),
+    private async Task<bool> DeleteAsync(Key key, KeyCondition condition, CancellationToken cancellationToken)
+    {
+        var reply = await Backend.Keys.WriteAsync(
+            KeyChange.Delete(new(Name, key)),
+            condition,
+            View.Session,
             cancellationToken
         );
-
-    /// <summary>For the other levels the nearest replica will do.</summary>
-    private QualifiedKey? LeaderOfRead(Key key) => _level == ReadLevel.Linearizable ? new(Name, key) : null;
-
-    private Call Read(string path) =>
-        Call.Harmless(HttpMethod.Get, path, session: _session).With("GrainDb-Consistency", _level.Header);
-
-    private Call ScanFrom(Key position, bool isDescending, string path) =>
-        Read(path).Named("scan", Name).ScanningFrom(LeaderOfRead(position), isDescending);
-
-    internal Entry<T>? ReadEntry(Key key, Answer answer)
-    {
-        if (answer.Failure?.Code == Failure.KeyNotFound)
-            return null;
-        answer.Require();
-        if (answer.Status != HttpStatusCode.OK)
-            throw new InvalidOperationException(
-                $"{Name} is an eventual keyspace, and the key {key.Quoted} has several values."
-            );
-        return new(key, Format.Read(key, new Blob(answer.Body, answer.MediaType)), answer.Version, answer.ExpiresAt)
-        {
-            LeaseDigest = answer.LeaseDigest,
-        };
+        return reply.Mismatch is null;
     }
 
     private async Task<string?> PutAsync(
@@ -423,7 +377,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// Every put of one key goes through here. <see cref="UniquePut"/> explains <paramref name="expected"/> and
     /// <paramref name="found"/>.
     /// </summary>
-    private Task<PutResult> StoreAsync(
+    private Task<WriteReply> StoreAsync(
         Key key,
         T value,
         TimeSpan? ttl,
@@ -438,36 +392,17 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             : SendPutAsync(key, blob, ttl, expected, cancellationToken);
     }
 
-    private async Task<PutResult> SendPutAsync(
+    private Task<WriteReply> SendPutAsync(
         Key key,
         Blob value,
         TimeSpan? ttl,
         string? expected,
         CancellationToken cancellationToken
-    )
-    {
-        var call = Write(HttpMethod.Put, key, ttl, value);
-        if (expected == UniquePut.Absent)
-            call.With("If-None-Match", "*");
-        else if (expected is not null)
-            call.With("If-Match", Quote(expected));
-        var answer = await _transport.SendAsync(call, cancellationToken);
-        return expected is not null && answer.IsMismatch
-            ? new(Version: null, LeaseDigest: null, answer.Failure)
-            : new(answer.Require().Version, LeaseId is null ? null : answer.LeaseDigest, Mismatch: null);
-    }
-
-    private Call Write(HttpMethod method, Key key, TimeSpan? ttl, Blob? value) =>
-        Call.Write(
-                method,
-                WithLeaseParameter(Call.WithTimeToLive(key.PathBelow("/v1/kv", Name), ttl), method),
-                body: value?.Bytes,
-                mediaType: value?.MediaType,
-                session: _session
-            )
-            .Named(value is null ? "delete" : "put", Name)
-            .Shareable(new(Name, key));
-
-    /// <summary>A put has either its version, or the failure that says that its condition did not hold.</summary>
-    private readonly record struct PutResult(string? Version, string? LeaseDigest, Failure? Mismatch);
+    ) =>
+        Backend.Keys.WriteAsync(
+            new(new(Name, key), value, ttl) { Lease = LeaseId },
+            expected == UniquePut.Absent ? new(Exists: false) : new(expected),
+            View.Session,
+            cancellationToken
+        );
 }

@@ -1,6 +1,6 @@
-using System.Globalization;
+using GrainDb.Client.Core;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Leasing;
-using GrainDb.Client.Http;
 
 namespace GrainDb.Client;
 
@@ -30,7 +30,7 @@ public sealed class LockHandle : IAsyncDisposable
 
     internal Keyspace<Blob> Keyspace { get; }
 
-    internal string Version => VersionOf(Token);
+    internal string Version => Versions.ToText(Token);
 
     /// <summary>
     /// Releases the lock, and never that of a later holder. It never throws: if the database does not answer, the
@@ -38,19 +38,14 @@ public sealed class LockHandle : IAsyncDisposable
     /// </summary>
     public ValueTask DisposeAsync() => _held.Lease.DisposeAsync();
 
-    internal static long TokenOf(string version) =>
-        long.Parse(version, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
-
-    internal static string VersionOf(long token) => token.ToString("x16", CultureInfo.InvariantCulture);
-
     internal void NoteLoss() => _held.Lease.Lose();
 
     /// <summary>Throws unless the key, as a read of the snapshot found it, is this lock.</summary>
-    internal void Require(Entry<Blob>? found, string snapshot)
+    internal void Require(KeyRead read)
     {
-        if (found?.Version == Version)
+        if (read.Row?.Version == Version)
             return;
-        if (TokenOf(snapshot) < Token)
+        if (read.Snapshot < Token)
             throw new InvalidOperationException(
                 "The lock was taken after the transaction's snapshot. Take it before the transaction begins."
             );

@@ -9,4 +9,7 @@ public readonly record struct QualifiedKey(string Keyspace, Key Key)
 {
     /// <summary>As messages name it: <c>'hot/1' in default</c>. A long key is cut.</summary>
     public override string ToString() => ErrorText.Name(Keyspace, Key.Bytes.Span);
+
+    /// <summary>For a key that outlasts its call, after which the caller may reuse its buffer.</summary>
+    internal QualifiedKey Copy() => this with { Key = Key.Copy() };
 }

@@ -1,4 +1,4 @@
-using GrainDb.Client.Http;
+using GrainDb.Client.Core;
 
 namespace GrainDb.Client;
 

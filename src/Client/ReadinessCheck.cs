@@ -1,10 +1,9 @@
-using GrainDb.Client.Http;
+using GrainDb.Client.Core.Backend;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace GrainDb.Client;
 
-/// <summary>Asks all endpoints at once whether they are ready.</summary>
-internal sealed class ReadinessCheck(Transport transport) : IHealthCheck
+internal sealed class ReadinessCheck(IBackend backend) : IHealthCheck
 {
     public TimeSpan Limit { get; set; } = TimeSpan.FromSeconds(2);
 
@@ -13,16 +12,7 @@ internal sealed class ReadinessCheck(Transport transport) : IHealthCheck
         CancellationToken cancellationToken = default
     )
     {
-        var problems = new List<string>();
-        var questions = await transport.AskEachAsync("/health/ready", Limit, cancellationToken);
-        await foreach (var asked in Task.WhenEach(questions))
-        {
-            var (address, answer) = await asked;
-            if (answer.Failure is not { } failure)
-                return HealthCheckResult.Healthy($"{address} is ready.");
-            problems.Add(answer.Status == default ? failure.Detail : $"{address} answered {(int)answer.Status}.");
-        }
-
-        return new(context.Registration.FailureStatus, $"No endpoint is ready. {string.Join(' ', problems)}");
+        var (isReady, description) = await backend.CheckReadinessAsync(Limit, cancellationToken);
+        return new(isReady ? HealthStatus.Healthy : context.Registration.FailureStatus, description);
     }
 }

@@ -2,9 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Values;
-using GrainDb.Client.Http;
-using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
 
@@ -16,9 +15,9 @@ namespace GrainDb.Client;
 /// </summary>
 public sealed class SagaClient
 {
-    private readonly Transport _transport;
+    private readonly ISagaBackend _backend;
 
-    internal SagaClient(Transport transport) => _transport = transport;
+    internal SagaClient(ISagaBackend backend) => _backend = backend;
 
     /// <summary>
     /// Stores a version of a definition. Storing the same again changes nothing, so a program can do that at every
@@ -35,8 +34,8 @@ public sealed class SagaClient
         CancellationToken cancellationToken = default
     )
     {
-        var call = SagaCalls.Define(definition, version, Encoding.UTF8.GetBytes(json));
-        (await _transport.SendAsync(call, cancellationToken)).Require();
+        ArgumentException.ThrowIfNullOrEmpty(definition);
+        await _backend.DefineAsync(definition, version, Encoding.UTF8.GetBytes(json), cancellationToken);
     }
 
     /// <summary>
@@ -58,7 +57,7 @@ public sealed class SagaClient
         T input,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => await SendAsync(SagaCalls.Start(definition, id, ToJson(input, type)), cancellationToken);
+    ) => await BeginAsync(definition, id, ToJson(input, type), cancellationToken);
 
     /// <summary>Starts a saga, once for its id. The input becomes JSON by reflection, as in a keyspace.</summary>
     [RequiresUnreferencedCode(ValueJson.NeedsReflection)]
@@ -72,16 +71,17 @@ public sealed class SagaClient
 
     /// <summary>Starts a saga whose input is null, once for its id.</summary>
     public Task<Saga> StartAsync(string definition, string id, CancellationToken cancellationToken = default) =>
-        SendAsync(SagaCalls.Start(definition, id, input: default), cancellationToken);
+        BeginAsync(definition, id, input: [], cancellationToken);
 
     /// <summary>Reads a saga.</summary>
     /// <param name="id">Its id.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task<Saga> GetAsync(string id, CancellationToken cancellationToken = default) =>
-        SendAsync(SagaCalls.Get(id), cancellationToken);
+        _backend.GetAsync(Require(id), cancellationToken);
 
     /// <summary>
-    /// Waits until a saga has ended. That can take days, for example when it waits for a signal or a person.
+    /// Waits until a saga has ended. That can take days, for example when it waits for a signal or a person. A grain
+    /// that is not reentrant takes no other call meanwhile.
     /// </summary>
     /// <param name="id">Its id.</param>
     /// <param name="cancellationToken">Ends the waiting, and not the saga.</param>
@@ -89,7 +89,7 @@ public sealed class SagaClient
     public async Task<Saga> WaitAsync(string id, CancellationToken cancellationToken = default)
     {
         Saga saga;
-        do saga = await SendAsync(SagaCalls.Wait(id, _transport.Timeout), cancellationToken);
+        do saga = await _backend.WaitAsync(Require(id), cancellationToken);
         while (saga.EndedAt is null);
         return saga;
     }
@@ -105,8 +105,7 @@ public sealed class SagaClient
         string? cursor = null;
         do
         {
-            var answer = await _transport.SendAsync(SagaCalls.List(filter ?? new(), cursor), cancellationToken);
-            var page = answer.Read(WireJson.Default.SagaPage);
+            var page = await _backend.ListAsync(filter ?? new(), cursor, cancellationToken);
             foreach (var saga in page.Items)
                 yield return saga;
             cursor = page.Cursor;
@@ -122,8 +121,7 @@ public sealed class SagaClient
         SagaHistoryPage? page = null;
         do
         {
-            var answer = await _transport.SendAsync(SagaCalls.History(id, page?.Next ?? 0), cancellationToken);
-            page = answer.Read(WireJson.Default.SagaHistoryPage);
+            page = await _backend.HistoryAsync(Require(id), page?.Next ?? 0, cancellationToken);
             foreach (var json in page.Events)
                 yield return new(json);
         } while (page is { Complete: false, Events.Count: > 0 });
@@ -142,7 +140,7 @@ public sealed class SagaClient
         T value,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => SendAsync(SagaCalls.Signal(id, name, ToJson(value, type)), cancellationToken);
+    ) => ActAsync(id, new(SagaAction.Signal, Require(name), Json: ToJson(value, type)), cancellationToken);
 
     /// <summary>Sends a signal. Its value becomes JSON by reflection, as a keyspace's values do.</summary>
     [RequiresUnreferencedCode(ValueJson.NeedsReflection)]
@@ -152,7 +150,7 @@ public sealed class SagaClient
 
     /// <summary>Sends a signal without a value.</summary>
     public Task<Saga> SignalAsync(string id, string name, CancellationToken cancellationToken = default) =>
-        SendAsync(SagaCalls.Signal(id, name, value: default), cancellationToken);
+        ActAsync(id, new(SagaAction.Signal, Require(name)), cancellationToken);
 
     /// <summary>
     /// Lets the saga undo all its steps. After its point of no return that is refused with <c>saga_past_pivot</c>.
@@ -160,15 +158,15 @@ public sealed class SagaClient
     /// <param name="id">The saga's id.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task<Saga> CancelAsync(string id, CancellationToken cancellationToken = default) =>
-        SendAsync(SagaCalls.Act(id, "cancel", reason: null), cancellationToken);
+        ActAsync(id, new("cancel"), cancellationToken);
 
     /// <summary>Lets the saga begin no new calls. Those under way continue.</summary>
     public Task<Saga> PauseAsync(string id, CancellationToken cancellationToken = default) =>
-        SendAsync(SagaCalls.Act(id, "pause", reason: null), cancellationToken);
+        ActAsync(id, new("pause"), cancellationToken);
 
     /// <summary>Continues a paused saga.</summary>
     public Task<Saga> ResumeAsync(string id, CancellationToken cancellationToken = default) =>
-        SendAsync(SagaCalls.Act(id, "resume", reason: null), cancellationToken);
+        ActAsync(id, new("resume"), cancellationToken);
 
     /// <summary>Tries a step or its compensation again, with all its attempts. The history keeps the reason.</summary>
     public Task<Saga> RetryStepAsync(
@@ -176,7 +174,7 @@ public sealed class SagaClient
         string step,
         string reason,
         CancellationToken cancellationToken = default
-    ) => SendAsync(SagaCalls.ActOnStep(id, step, "retry", reason, output: default), cancellationToken);
+    ) => ActAsync(id, OnStep("retry", step, reason, output: null), cancellationToken);
 
     /// <summary>
     /// Treats a step as completed. If the saga turns back later, it undoes this step like any other.
@@ -195,7 +193,7 @@ public sealed class SagaClient
         T output,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => SendAsync(SagaCalls.ActOnStep(id, step, "skip", reason, ToJson(output, type)), cancellationToken);
+    ) => ActAsync(id, OnStep("skip", step, reason, ToJson(output, type)), cancellationToken);
 
     /// <summary>Treats a step as completed. Its output becomes JSON by reflection, as a keyspace's values do.</summary>
     [RequiresUnreferencedCode(ValueJson.NeedsReflection)]
@@ -214,7 +212,7 @@ public sealed class SagaClient
         string step,
         string reason,
         CancellationToken cancellationToken = default
-    ) => SendAsync(SagaCalls.ActOnStep(id, step, "skip", reason, output: default), cancellationToken);
+    ) => ActAsync(id, OnStep("skip", step, reason, output: null), cancellationToken);
 
     /// <summary>Treats a step as undone, after you have undone it yourself. The history keeps the reason.</summary>
     public Task<Saga> MarkUndoneAsync(
@@ -222,21 +220,36 @@ public sealed class SagaClient
         string step,
         string reason,
         CancellationToken cancellationToken = default
-    ) => SendAsync(SagaCalls.ActOnStep(id, step, "mark-undone", reason, output: default), cancellationToken);
+    ) => ActAsync(id, OnStep("mark-undone", step, reason, output: null), cancellationToken);
 
     /// <summary>Ends a saga as it is, after you have taken care of the rest. The history keeps the reason.</summary>
     public Task<Saga> CloseAsync(string id, string reason, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(reason);
-        return SendAsync(SagaCalls.Act(id, "close", reason), cancellationToken);
+        return ActAsync(id, new("close", Reason: reason), cancellationToken);
     }
 
-    private static ReadOnlyMemory<byte> ToJson<T>(T value, JsonTypeInfo<T> type)
+    private static byte[] ToJson<T>(T value, JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
-        return new JsonFormat<T>(type).Write(value).Bytes;
+        return ValueJson.Write(value, type);
     }
 
-    private async Task<Saga> SendAsync(Call call, CancellationToken cancellationToken) =>
-        (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.Saga);
+    private static string Require(string name, [CallerArgumentExpression(nameof(name))] string? parameter = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name, parameter);
+        return name;
+    }
+
+    private static SagaAction OnStep(string action, string step, string reason, byte[]? output)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(reason);
+        return new(action, Require(step), reason, output);
+    }
+
+    private Task<Saga> BeginAsync(string definition, string id, byte[] input, CancellationToken cancellationToken) =>
+        _backend.StartAsync(Require(definition), Require(id), input, cancellationToken);
+
+    private Task<Saga> ActAsync(string id, SagaAction action, CancellationToken cancellationToken) =>
+        _backend.ActAsync(Require(id), action, cancellationToken);
 }

@@ -1,5 +1,4 @@
 using System.Buffers.Text;
-using GrainDb.Client.Http;
 
 namespace GrainDb.Client;
 
@@ -35,14 +34,8 @@ public sealed class Session
     /// Takes the token of an answer, unless that of another answer has seen more. Answers to parallel requests each
     /// have a token that knows nothing of the others.
     /// </summary>
-    internal void Advance(Answer answer)
+    internal void Advance(string token, string timestamp)
     {
-        if (
-            answer.Header("GrainDb-Session") is not { } token
-            || (answer.Header("GrainDb-Commit-Timestamp") ?? answer.Header("GrainDb-Read-Timestamp"))
-                is not { } timestamp
-        )
-            return;
         lock (_lock)
         {
             if (string.CompareOrdinal(timestamp, _seen) <= 0)

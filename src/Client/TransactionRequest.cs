@@ -1,10 +1,6 @@
-using System.Buffers;
-using System.Text.Json;
 using System.Text.Json.Serialization;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Unique;
-using GrainDb.Client.Http;
-using GrainDb.Client.Unique;
-using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
 
@@ -14,23 +10,13 @@ namespace GrainDb.Client;
 /// </summary>
 public sealed class TransactionRequest : IJsonOnDeserializing
 {
-    /// <summary>Estimates of the JSON beside the keys and values of puts.</summary>
-    private const int UsualBodyBytes = 256,
-        BytesAroundPut = 112;
+    private readonly List<(QualifiedKey Key, KeyCondition Condition)> _checks = [];
 
-    private readonly List<Action<Utf8JsonWriter>> _checks = [];
-    private readonly List<Action<Utf8JsonWriter>> _reads = [];
-    private List<Action<Utf8JsonWriter>> _writes = [];
+    /// <summary>Each with the unique rules of its keyspace object.</summary>
+    private readonly List<(KeyChange Change, UniqueRule[] Rules)> _writes = [];
     private readonly Dictionary<int, LockHandle> _locksByCheck = [];
-
-    /// <summary>The puts and deletions (null), with the unique rules of their keyspace objects.</summary>
-    private readonly List<(RawKey Key, Blob? Value, UniqueRule[] Rules)> _values = [];
-
-    /// <summary>The keys that it checks for one version, or for <see cref="UniquePut.Absent"/>.</summary>
-    private readonly List<(RawKey Key, string Version)> _expected = [];
+    private IBackend? _firstBackend;
     private Session? _firstSession;
-    private long _bytesOfPuts;
-    private bool _readsExactly;
     private bool _isFromJson;
 
     /// <summary>
@@ -58,10 +44,13 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     public Session? Session { get; init; }
 
     /// <summary>Places of the reads in the results.</summary>
-    internal Dictionary<(string Keyspace, Key Key), int> Reads { get; } = [];
+    internal OrderedDictionary<QualifiedKey, int> Reads { get; } = [];
 
-    /// <summary>Places of the writes in the results, after the reads.</summary>
-    internal Dictionary<(string Keyspace, Key Key), int> Writes { get; } = [];
+    /// <summary>Places of the writes in the results.</summary>
+    internal Dictionary<QualifiedKey, int> Writes { get; } = [];
+
+    /// <summary>Whether one of its reads has <see cref="ReadView.KeepsBytes"/>.</summary>
+    internal bool KeepsBytes { get; private set; }
 
     /// <summary>Its JSON has only the settings, and a request without its writes would commit and do nothing.</summary>
     void IJsonOnDeserializing.OnDeserializing() => _isFromJson = true;
@@ -72,7 +61,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     /// <param name="key">The key.</param>
     /// <param name="version">The version.</param>
     public TransactionRequest CheckVersion<T>(Keyspace<T> keyspace, Key key, string version) =>
-        Check(keyspace, key, json => json.WriteString("version"u8, version), version);
+        Check(keyspace, key, new(version));
 
     /// <summary>
     /// Checks that a lock is still held, so that the writes come before everything that a later holder does. If it is
@@ -92,7 +81,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     /// <param name="key">The key.</param>
     /// <param name="exists">Whether it must exist.</param>
     public TransactionRequest CheckExists<T>(Keyspace<T> keyspace, Key key, bool exists = true) =>
-        Check(keyspace, key, json => json.WriteBoolean("exists"u8, exists), exists ? null : UniquePut.Absent);
+        Check(keyspace, key, new(Exists: exists));
 
     /// <summary>Checks that a key's integer is at least a bound. A missing key counts as 0.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
@@ -100,7 +89,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     /// <param name="key">The key.</param>
     /// <param name="bound">The bound.</param>
     public TransactionRequest CheckAtLeast<T>(Keyspace<T> keyspace, Key key, long bound) =>
-        Check(keyspace, key, json => json.WriteNumber("atLeast"u8, bound));
+        Check(keyspace, key, new(AtLeast: bound));
 
     /// <summary>Checks that a key's integer is at most a bound. A missing key counts as 0.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
@@ -108,7 +97,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     /// <param name="key">The key.</param>
     /// <param name="bound">The bound.</param>
     public TransactionRequest CheckAtMost<T>(Keyspace<T> keyspace, Key key, long bound) =>
-        Check(keyspace, key, json => json.WriteNumber("atMost"u8, bound));
+        Check(keyspace, key, new(AtMost: bound));
 
     /// <summary>
     /// Reads a key as it is before the writes. <see cref="TransactionResult.Get"/> returns it. A request that also
@@ -119,11 +108,8 @@ public sealed class TransactionRequest : IJsonOnDeserializing
     /// <param name="key">The key.</param>
     public TransactionRequest Read<T>(Keyspace<T> keyspace, Key key)
     {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        _firstSession ??= keyspace.Session;
-        _readsExactly |= keyspace.Format.IsExact;
-        if (Reads.TryAdd((keyspace.Name, key), _reads.Count))
-            _reads.Add(json => json.WriteOperand(keyspace.Name, key));
+        Reads.TryAdd(NameOf(keyspace, key), Reads.Count);
+        KeepsBytes |= keyspace.Format.KeepsBytes;
         return this;
     }
 
@@ -148,35 +134,19 @@ public sealed class TransactionRequest : IJsonOnDeserializing
                     + "binds: a repetition would have other checks, and so be another request. Leave the key out, and "
                     + $"let {nameof(CheckExists)} or {nameof(CheckVersion)} keep a repetition from writing again."
             );
-        PutWithoutRules(keyspace, key, blob, ttl);
-        _values.Add((name, blob, keyspace.Rules));
-        return this;
+        return Write(new(NameOf(keyspace, key), blob, ttl) { Lease = keyspace.LeaseId }, keyspace.Rules);
     }
 
     /// <summary>For a put whose reservations the request has already.</summary>
-    internal TransactionRequest PutWithoutRules<T>(Keyspace<T> keyspace, Key key, Blob blob, TimeSpan? ttl)
-    {
-        _bytesOfPuts += ((key.Bytes.Length + (long)blob.Bytes.Length) * 4 / 3) + keyspace.Name.Length + BytesAroundPut;
-        return Write(keyspace, key, "put", json =>
-        {
-            json.WriteBase64String("value64"u8, blob.Bytes.Span);
-            json.WriteString("contentType"u8, blob.MediaType);
-            if (keyspace.LeaseId is { } lease)
-                json.WriteString("lease"u8, lease);
-            json.WriteTimeToLive(ttl);
-        });
-    }
+    internal TransactionRequest PutWithoutRules<T>(Keyspace<T> keyspace, Key key, Blob blob, TimeSpan? ttl) =>
+        Write(new(NameOf(keyspace, key), blob, ttl) { Lease = keyspace.LeaseId }, rules: []);
 
     /// <summary>Deletes a key, whether or not it exists.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
-    public TransactionRequest Delete<T>(Keyspace<T> keyspace, Key key)
-    {
-        Write(keyspace, key, "delete", _ => { });
-        _values.Add((new(keyspace.Name, key.Bytes), default(Blob?), []));
-        return this;
-    }
+    public TransactionRequest Delete<T>(Keyspace<T> keyspace, Key key) =>
+        Write(KeyChange.Delete(NameOf(keyspace, key)), rules: []);
 
     /// <summary>
     /// Adds to a key's integer. A missing key counts as 0. Many clients can do this to one key at once without a
@@ -198,42 +168,54 @@ public sealed class TransactionRequest : IJsonOnDeserializing
                 $"An increment of {key.Quoted} cannot obey the unique rule '{rule.Name}', because only the database "
                     + $"knows the sum. Use {nameof(keyspace.UpdateAsync)}."
             );
-        return Write(keyspace, key, "increment", json =>
-        {
-            json.WriteNumber("by"u8, by);
-            json.WriteTimeToLive(ttl);
-        });
+        return Write(new(NameOf(keyspace, key), default(Blob?), ttl) { Increment = by }, rules: []);
     }
 
     /// <summary>Whether the caller made the check at a place. Those of unique rules come after all others.</summary>
     internal bool HasCheck(int place) => place < _checks.Count;
 
-    internal async Task<TransactionResult> SendAsync(Transport transport, CancellationToken cancellationToken)
+    internal async Task<TransactionResult> SendAsync(IBackend backend, CancellationToken cancellationToken)
     {
+        if (_isFromJson && _checks.Count + Reads.Count + _writes.Count == 0)
+            throw new InvalidOperationException(
+                "The request was read from JSON, which lacks its checks, reads and writes. Add them before you send it."
+            );
+        if (IsRepetition && IdempotencyKey is null)
+            throw new InvalidOperationException($"{nameof(IsRepetition)} needs an {nameof(IdempotencyKey)}.");
+        backend.RequireSameHost(_firstBackend ?? backend);
+
+        var writes = _writes.ConvertAll(each => each.Change);
         List<UniquePut> puts = [];
-        foreach (var (key, value, rules) in _values)
+        foreach (var (change, rules) in _writes)
         {
-            if (rules.Length > 0 && UniquePut.Of(rules, key, HttpUniqueStore.ToValue(value!.Value)) is { } put)
+            if (rules.Length > 0 && UniquePut.Of(rules, ToRawKey(change.Key), ToRawValue(change)!) is { } put)
                 puts.Add(put);
         }
 
         if (puts.Count == 0)
-            return await SendOnceAsync(transport, added: null, cancellationToken);
+            return await SendOnceAsync(backend, _checks, writes, cancellationToken);
 
-        var store = new HttpUniqueStore(transport, cancellationToken);
-        var written = _values.ToDictionary(
-            each => each.Key,
-            each => each.Value is { } value ? HttpUniqueStore.ToValue(value) : null
-        );
+        var store = new UniqueStore(backend, cancellationToken);
+        var written = writes.Where(each => each.Increment is null).ToDictionary(each => ToRawKey(each.Key), ToRawValue);
         TransactionResult? result = null;
         try
         {
             await UniqueWrite.RunAsync(store, puts, written, async plan =>
             {
                 // A second check of the same version would only count against the limit of checks.
-                foreach (var (key, version) in _expected)
-                    plan.LeaveOutCheck(key, version);
-                result = await SendOnceAsync(transport, store.ToRequest(plan), cancellationToken);
+                foreach (var (key, condition) in _checks)
+                {
+                    if ((condition.Exists == false ? UniquePut.Absent : condition.Version) is { } expected)
+                        plan.LeaveOutCheck(ToRawKey(key), expected);
+                }
+
+                var added = store.ToRequest(plan);
+                result = await SendOnceAsync(
+                    backend,
+                    [.. _checks, .. added._checks],
+                    [.. writes, .. added._writes.Select(each => each.Change)],
+                    cancellationToken
+                );
                 return result.IsCommitted || result.FailedChecks.Count > 0;
             });
         }
@@ -242,7 +224,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
         {
             // The caller's checks come first. A repetition that they guard would else be a duplicate of itself. And a
             // request that fits would be too large whenever a key has changed, because the rules then add their checks.
-            result = await WithoutWrites().SendOnceAsync(transport, added: null, cancellationToken);
+            result = await SendOnceAsync(backend, _checks, writes: [], cancellationToken);
             if (result.IsCommitted)
                 throw;
         }
@@ -250,112 +232,59 @@ public sealed class TransactionRequest : IJsonOnDeserializing
         return result!;
     }
 
-    private TransactionRequest WithoutWrites()
-    {
-        var copy = (TransactionRequest)MemberwiseClone();
-        copy._writes = [];
-        return copy;
-    }
+    private static RawKey ToRawKey(QualifiedKey key) => new(key.Keyspace, key.Key.Bytes);
 
-    /// <summary>Sends the request, with the checks and writes of another one after its own.</summary>
+    private static RawValue? ToRawValue(KeyChange change) =>
+        change.Value is { } value ? UniqueStore.ToValue(value) : null;
+
     private async Task<TransactionResult> SendOnceAsync(
-        Transport transport,
-        TransactionRequest? added,
+        IBackend backend,
+        List<(QualifiedKey Key, KeyCondition Condition)> checks,
+        List<KeyChange> writes,
         CancellationToken cancellationToken
     )
     {
-        const string Path = "/v1/transact";
-        const string MediaType = "application/json";
-        if (_isFromJson && _checks.Count + _reads.Count + _writes.Count == 0)
-            throw new InvalidOperationException(
-                "The request was read from JSON, which lacks its checks, reads and writes. Add them before you send it."
-            );
-        if (IsRepetition && IdempotencyKey is null)
-            throw new InvalidOperationException($"{nameof(IsRepetition)} needs an {nameof(IdempotencyKey)}.");
-        var body = ToJson(added);
-        var session = Session ?? _firstSession;
-        var call =
-            _writes.Count > 0
-                ? Call.Write(HttpMethod.Post, Path, IdempotencyKey, body, MediaType, session)
-                : Call.Harmless(HttpMethod.Post, Path, body, MediaType, session);
-        // Reads can make the answer too long for a bundle.
-        if (_writes.Count > 0 && _reads.Count == 0)
-            call.Shareable(Writes.Keys.Select(first => new QualifiedKey(first.Keyspace, first.Key)).First());
-        call.MayArriveAgain = IsRepetition;
-        var document = (await transport.SendAsync(call.Exact(_readsExactly).Named("transact"), cancellationToken)).Read(
-            WireJson.Default.TransactDocument
-        );
-        var result = new TransactionResult(this, document);
+        var plan = new TransactionPlan(checks, Reads.Keys, writes)
+        {
+            Isolation = Isolation,
+            IdempotencyKey = IdempotencyKey,
+            IsRepetition = IsRepetition,
+            Session = Session ?? _firstSession,
+            KeepsBytes = KeepsBytes,
+        };
+        var result = new TransactionResult(this, await backend.Transactions.TransactAsync(plan, cancellationToken));
         foreach (var check in result.FailedChecks)
             _locksByCheck.GetValueOrDefault(check)?.NoteLoss();
-        if (!document.Committed)
-            RetryRules.RequireFinal(call, document.Final);
         return result;
     }
 
-    private ReadOnlyMemory<byte> ToJson(TransactionRequest? added)
-    {
-        // A buffer that grows leaves a trail of large arrays, and those cost a bulk write many full collections.
-        var body = new ArrayBufferWriter<byte>((int)Math.Min(UsualBodyBytes + _bytesOfPuts, int.MaxValue / 2));
-        using var json = new Utf8JsonWriter(body);
-        json.WriteStartObject();
-        json.WriteIsolation(Isolation);
-        WriteAll("checks", added is null ? _checks : [.. _checks, .. added._checks]);
-        WriteAll("reads", _reads);
-        WriteAll("writes", added is null ? _writes : [.. _writes, .. added._writes]);
-        json.WriteEndObject();
-        json.Flush();
-        return body.WrittenMemory;
-
-        void WriteAll(string name, List<Action<Utf8JsonWriter>> members)
-        {
-            json.WriteStartArray(name);
-            foreach (var write in members)
-            {
-                json.WriteStartObject();
-                write(json);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-        }
-    }
-
-    private TransactionRequest Check<T>(
-        Keyspace<T> keyspace,
-        Key key,
-        Action<Utf8JsonWriter> condition,
-        string? expected = null
-    )
+    /// <summary>Every key of the request goes through here, which notes the backend and the session.</summary>
+    private QualifiedKey NameOf<T>(Keyspace<T> keyspace, Key key)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        if (expected is not null)
-            _expected.Add((new(keyspace.Name, key.Bytes), expected));
-        _firstSession ??= keyspace.Session;
-        _checks.Add(json =>
-        {
-            json.WriteOperand(keyspace.Name, key);
-            condition(json);
-        });
+        _firstBackend ??= keyspace.Backend;
+        _firstBackend.RequireSameHost(keyspace.Backend);
+        _firstSession ??= keyspace.View.Session;
+        return new(keyspace.Name, key);
+    }
+
+    private TransactionRequest Check<T>(Keyspace<T> keyspace, Key key, KeyCondition condition)
+    {
+        _checks.Add((NameOf(keyspace, key), condition));
         return this;
     }
 
-    private TransactionRequest Write<T>(Keyspace<T> keyspace, Key key, string name, Action<Utf8JsonWriter> members)
+    private TransactionRequest Write(KeyChange change, UniqueRule[] rules)
     {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        _firstSession ??= keyspace.Session;
-        if (!Writes.TryAdd((keyspace.Name, key), _writes.Count))
+        var (keyspace, key) = change.Key;
+        if (!Writes.TryAdd(change.Key, _writes.Count))
+#pragma warning disable CA2208, MA0015 // It names the parameter of the public method.
             throw new ArgumentException(
-                $"The request writes the key '{key}' of {keyspace.Name} already; it can do that once.",
+                $"The request writes the key '{key}' of {keyspace} already; it can do that once.",
                 nameof(key)
             );
-        _writes.Add(json =>
-        {
-            json.WriteStartObject(name);
-            json.WriteOperand(keyspace.Name, key);
-            members(json);
-            json.WriteEndObject();
-        });
+#pragma warning restore CA2208, MA0015
+        _writes.Add((change, rules));
         return this;
     }
 }

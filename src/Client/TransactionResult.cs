@@ -1,4 +1,4 @@
-using GrainDb.Client.Wire;
+using GrainDb.Client.Core.Backend;
 
 namespace GrainDb.Client;
 
@@ -6,20 +6,20 @@ namespace GrainDb.Client;
 public sealed class TransactionResult
 {
     private readonly TransactionRequest _request;
-    private readonly TransactDocument _document;
+    private readonly TransactionReply _reply;
 
-    internal TransactionResult(TransactionRequest request, TransactDocument document)
+    internal TransactionResult(TransactionRequest request, TransactionReply reply)
     {
         _request = request;
-        _document = document;
-        FailedChecks = [.. (document.FailedChecks ?? []).Select(check => check.Index).Where(request.HasCheck)];
+        _reply = reply;
+        FailedChecks = [.. reply.FailedChecks.Where(request.HasCheck)];
     }
 
     /// <summary>Whether all checks held and all writes took effect. Else nothing was written.</summary>
-    public bool IsCommitted => _document.Committed;
+    public bool IsCommitted => _reply.Version is not null;
 
     /// <summary>The version of every key that was written; null if nothing was committed.</summary>
-    public string? Version => _document.CommitTimestamp;
+    public string? Version => _reply.Version;
 
     /// <summary>The checks that did not hold, by their order in the request, from 0.</summary>
     public IReadOnlyList<int> FailedChecks { get; }
@@ -33,10 +33,14 @@ public sealed class TransactionResult
     public Entry<T>? Get<T>(Keyspace<T> keyspace, Key key)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        if (!_request.Reads.TryGetValue((keyspace.Name, key), out var place))
+        if (!_request.Reads.TryGetValue(new(keyspace.Name, key), out var place))
             throw new ArgumentException($"The request did not read the key '{key}' of {keyspace.Name}.", nameof(key));
-        var row = _document.Results[place];
-        return row.Found ? row.ToEntry(key, keyspace.Format) : null;
+        var row = _reply.Reads[place];
+
+        // If all reads were typed, the backend has only lent its memory.
+        if (row is { } lent && keyspace.Format.KeepsBytes && !_request.KeepsBytes)
+            row = lent with { Value = lent.Value with { Bytes = lent.Value.Bytes.ToArray() } };
+        return keyspace.Format.ToEntry(row);
     }
 
     /// <summary>Returns whether a key existed that <see cref="TransactionRequest.Delete"/> deleted.</summary>
@@ -44,16 +48,15 @@ public sealed class TransactionResult
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
     /// <exception cref="InvalidOperationException">
-    /// The answer does not say: the transaction is not committed, did not delete the key, or met a node of an earlier
-    /// version.
+    /// The answer does not say: the transaction is not committed, or did not delete the key.
     /// </exception>
     public bool Existed<T>(Keyspace<T> keyspace, Key key)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         return
             IsCommitted
-            && _request.Writes.TryGetValue((keyspace.Name, key), out var place)
-            && _document.Results[_request.Reads.Count + place].Existed is { } existed
+            && _request.Writes.TryGetValue(new(keyspace.Name, key), out var place)
+            && _reply.Writes[place].Existed is { } existed
             ? existed
             : throw new InvalidOperationException(
                 $"The answer does not say whether a delete found the key '{key}' of {keyspace.Name}."
@@ -72,10 +75,8 @@ public sealed class TransactionResult
         if (!IsCommitted)
             throw new InvalidOperationException($"The transaction is not committed; {nameof(FailedChecks)} says why.");
         return
-            _request.Writes.TryGetValue((keyspace.Name, key), out var place)
-            && _document.Results[_request.Reads.Count + place].Value
-                is { ValueKind: System.Text.Json.JsonValueKind.Number } number
-            ? number.GetInt64()
+            _request.Writes.TryGetValue(new(keyspace.Name, key), out var place) && _reply.Writes[place].Sum is { } sum
+            ? sum
             : throw new ArgumentException(
                 $"The request did not increment the key '{key}' of {keyspace.Name}.",
                 nameof(key)

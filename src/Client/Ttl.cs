@@ -9,5 +9,5 @@ public static class Ttl
     /// </summary>
     public static readonly TimeSpan Keep = TimeSpan.MinValue;
 
-    internal static string Format(TimeSpan ttl) => ttl == Keep ? "keep" : Http.Durations.Format(ttl);
+    internal static string Format(TimeSpan ttl) => ttl == Keep ? "keep" : Core.Durations.Format(ttl);
 }

@@ -1,5 +1,4 @@
-// In a namespace of its own. Released programs import GrainDb.Client beside other types named Update, and a silo's
-// keyspaces take these too.
+// In a namespace of its own, because programs import GrainDb.Client beside other types named Update.
 namespace GrainDb.Updates;
 
 /// <summary>Lets the function of <c>UpdateOrSkipAsync</c> say that nothing is to be written.</summary>

@@ -1,9 +1,7 @@
 using GrainDb.Client;
-using GrainDb.Client.Core;
 using GrainDb.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace Microsoft.AspNetCore.DataProtection;
 
@@ -15,7 +13,10 @@ public static class GrainDbDataProtection
 {
     private const string DefaultKeyspace = "data-protection";
 
-    /// <summary>Keeps the keys in the database of the program's <see cref="GrainDbClient"/>.</summary>
+    /// <summary>
+    /// Keeps the keys in the database of the program's <see cref="GrainDbClient"/>. In a silo with a node, that is the
+    /// silo's own database.
+    /// </summary>
     /// <param name="builder">What <c>AddDataProtection</c> has returned.</param>
     /// <param name="keyspace">A strong keyspace. It is created if it is missing.</param>
     /// <param name="clientKey">The name of a keyed client; null for the program's only one.</param>
@@ -26,55 +27,15 @@ public static class GrainDbDataProtection
     )
     {
         ArgumentNullException.ThrowIfNull(builder);
-        return Persist(builder, keyspace, host => new ClientValues(
-            host.GetRequiredKeyedService<GrainDbClient>(clientKey)
-        ));
-    }
-
-    /// <summary>Keeps the keys through the node in this silo. Call it after the silo's <c>AddGrainDb</c>.</summary>
-    /// <param name="builder">What <c>AddDataProtection</c> has returned.</param>
-    /// <param name="keyspace">A strong keyspace. It is created if it is missing.</param>
-    /// <exception cref="InvalidOperationException">The services have no node yet.</exception>
-    public static IDataProtectionBuilder PersistKeysToGrainDbNode(
-        this IDataProtectionBuilder builder,
-        string keyspace = DefaultKeyspace
-    )
-    {
-        ArgumentNullException.ThrowIfNull(builder);
-        if (!builder.Services.Any(service => service.ServiceType == typeof(IPlainValues)))
-            throw new InvalidOperationException(
-                "This host has no GrainDb node yet. Call PersistKeysToGrainDbNode after the silo's AddGrainDb, "
-                    + "or call PersistKeysToGrainDb to use a GrainDbClient."
-            );
-        StartAfterSilo(builder.Services);
-        return Persist(builder, keyspace, host => host.GetRequiredService<IPlainValues>());
-    }
-
-    /// <summary>
-    /// ASP.NET reads the keys in a hosted service, which holds the host's start meanwhile. An earlier call such as
-    /// <c>AddSession</c> has put that service before the silo, where it would wait for the node in vain.
-    /// </summary>
-    private static void StartAfterSilo(IServiceCollection services)
-    {
-        var reader = services.FirstOrDefault(service =>
-            service.ServiceType == typeof(IHostedService)
-            && service.ImplementationType?.Assembly == typeof(KeyManagementOptions).Assembly
-        );
-        if (reader is not null && services.Remove(reader))
-            services.Add(reader);
-    }
-
-    private static IDataProtectionBuilder Persist(
-        IDataProtectionBuilder builder,
-        string keyspace,
-        Func<IServiceProvider, IPlainValues> connect
-    )
-    {
         ArgumentException.ThrowIfNullOrEmpty(keyspace);
         builder
             .Services.AddOptions<KeyManagementOptions>()
             .Configure<IServiceProvider>(
-                (options, host) => options.XmlRepository = new KeyRepository(() => connect(host), keyspace)
+                (options, host) =>
+                    options.XmlRepository = new KeyRepository(
+                        () => host.GetRequiredKeyedService<GrainDbClient>(clientKey),
+                        keyspace
+                    )
             );
         return builder;
     }

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Xml.Linq;
-using GrainDb.Client.Core;
+using GrainDb.Client;
 using Microsoft.AspNetCore.DataProtection.Repositories;
 
 namespace GrainDb.DataProtection;
@@ -8,9 +8,9 @@ namespace GrainDb.DataProtection;
 /// <summary>
 /// One row for each key or revocation. A failure is thrown, because ASP.NET would take an empty list for a first start.
 /// </summary>
-/// <param name="connect">Called at the first use, because a silo's node depends on many of the host's services.</param>
+/// <param name="connect">Called at the first use, because ASP.NET makes its options before most services.</param>
 /// <param name="keyspace">A strong keyspace.</param>
-internal sealed class KeyRepository(Func<IPlainValues> connect, string keyspace) : IXmlRepository
+internal sealed class KeyRepository(Func<GrainDbClient> connect, string keyspace) : IXmlRepository
 {
     private const string Elements = "data-protection/elements/";
     private const string FirstWriter = "data-protection/first-writer";
@@ -20,21 +20,19 @@ internal sealed class KeyRepository(Func<IPlainValues> connect, string keyspace)
 
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
 
-    private volatile IPlainValues? _opened;
+    private volatile Keyspace<Blob>? _opened;
     private volatile bool _wasFirstWriter;
 
     // Task.Run leaves the caller's synchronization context or grain, which the caller blocks.
     public IReadOnlyCollection<XElement> GetAllElements() =>
-        Task.Run(ListAsync).GetAwaiter().GetResult().ConvertAll(xml => XElement.Parse(Encoding.UTF8.GetString(xml)));
+        Task.Run(ListAsync).GetAwaiter().GetResult().ConvertAll(row => XElement.Parse(row.Value.Text));
 
     public void StoreElement(XElement element, string friendlyName)
     {
         var xml = Encoding.UTF8.GetBytes(element.ToString(SaveOptions.DisableFormatting));
 
         // The name need not be unique, so it cannot be the row's key.
-        Task.Run(async () =>
-                await (await OpenAsync()).TryAddAsync(keyspace, $"{Elements}{Guid.CreateVersion7()}", xml, ttl: null)
-            )
+        Task.Run(async () => await (await OpenAsync()).TryAddAsync($"{Elements}{Guid.CreateVersion7()}", xml))
             .GetAwaiter()
             .GetResult();
     }
@@ -44,15 +42,15 @@ internal sealed class KeyRepository(Func<IPlainValues> connect, string keyspace)
     /// refuse its cookies: ASP.NET looks for an unknown key only in its first two minutes, and then once a day. So only
     /// one instance is told that there is no key, and the others wait for its key.
     /// </summary>
-    private async Task<List<byte[]>> ListAsync()
+    private async Task<List<Entry<Blob>>> ListAsync()
     {
         var values = await OpenAsync();
         while (true)
         {
-            var found = await values.ListAsync(keyspace, Elements);
+            var found = await values.ScanAsync(KeyRange.Prefix(Elements)).ToListAsync();
             if (found.Count > 0 || _wasFirstWriter)
                 return found;
-            if (await values.TryAddAsync(keyspace, FirstWriter, [], FirstWritersTime))
+            if (await values.TryAddAsync(FirstWriter, Array.Empty<byte>(), FirstWritersTime) is not null)
                 _wasFirstWriter = true;
             else
                 await Task.Delay(Poll);
@@ -63,18 +61,19 @@ internal sealed class KeyRepository(Func<IPlainValues> connect, string keyspace)
     /// Reads before it creates, because a creation needs a majority of the catalog even if the keyspace exists. An
     /// instance that starts in a region that is cut off would have no logins.
     /// </summary>
-    private async Task<IPlainValues> OpenAsync()
+    private async Task<Keyspace<Blob>> OpenAsync()
     {
         if (_opened is { } opened)
             return opened;
-        var values = connect();
+        var client = connect();
+        var values = client.Keyspace(keyspace);
         try
         {
-            await values.ListAsync(keyspace, Elements);
+            await values.ExistsAsync(FirstWriter);
         }
-        catch (Exception failure) when (values.IsMissingKeyspace(failure))
+        catch (GrainDbException failure) when (failure.Code == "keyspace_not_found")
         {
-            await values.CreateKeyspaceAsync(keyspace);
+            await client.CreateKeyspaceAsync(keyspace);
         }
 
         return _opened = values;

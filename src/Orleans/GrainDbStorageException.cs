@@ -25,6 +25,9 @@ public sealed class GrainDbStorageException(string code, Outcome outcome, string
 
     internal bool IsTooLarge => Code is "value_too_large" or "request_too_large" or "txn_too_large";
 
+    internal static GrainDbStorageException Of(GrainDbException failed) =>
+        new(failed.Code, failed.Outcome, failed.Message) { IsTemporary = failed.Failure.IsTemporary };
+
     internal GrainDbStorageException About(string subject) =>
         new(Code, Outcome, $"{subject}: {Message}") { IsTemporary = IsTemporary };
 }

@@ -1,9 +1,12 @@
-using GrainDb.Client.Core;
+using GrainDb.Client;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Providers.Rows;
+using GrainDb.Server.Backend;
 using GrainDb.Server.Hosting;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 
 namespace GrainDb.Server;
@@ -21,8 +24,9 @@ public static class GrainDbSilo
     });
 
     /// <summary>
-    /// Adds a node to the silo, and <see cref="LocalDatabase"/> to its services. Every silo of the cluster must call
-    /// this. The silo gets the node's name, and keeps its clustering, endpoints and other settings. A node of
+    /// Adds a node to the silo, and to its services a <see cref="GrainDbClient"/> that calls this node, and
+    /// <see cref="LocalDatabase"/>. Every silo of the cluster must call this.
+    /// The silo gets the node's name, and keeps its clustering, endpoints and other settings. A node of
     /// <c>GrainDb.Testing</c> keeps its name, data directory, bootstrap nodes and port, and takes the other settings.
     /// </summary>
     /// <param name="silo">The silo.</param>
@@ -78,14 +82,34 @@ public static class GrainDbSilo
         silo.AddGrainDbNode(node, storage);
         // Nodes find each other by this name, so no later setting may replace it.
         services.PostConfigure<SiloOptions>(named => named.SiloName = node.Name);
-        services.AddSingleton<IOwnNodeRows, NodeRows>();
-        services.AddSingleton<IPlainValues, NodeValues>();
         services.AddPart<UserGrains>();
         services.AddSingleton<IConfigureGrainContextProvider>(provider => provider.GetRequiredService<UserGrains>());
         services.AddSingleton(provider =>
             ActivatorUtilities.CreateInstance<SiloReadiness>(provider, options.AwaitRestore)
         );
-        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<NodeAccess>(provider, options.Timeout));
-        services.AddSingleton(provider => new LocalDatabase(provider.GetRequiredService<NodeAccess>()));
+        services.AddSingleton(provider => new LocalDatabase(provider.GetRequiredService<SiloReadiness>()));
+        services.AddSingleton(provider => new NodeAccess(provider, options.Timeout));
+        services.AddSingleton(provider => new OwnNode(
+            new GrainDbClient(new NodeBackend(provider.GetRequiredService<NodeAccess>())),
+            node.HttpEndpoint is { } url ? new Uri(url).Port : null
+        ));
+        services.AddSingleton(provider => provider.GetRequiredService<OwnNode>().Client);
+        services.AddSingleton<IConfigurationValidator>(new ClientCheck(services));
+        StartDataProtectionLater(services);
+    }
+
+    /// <summary>
+    /// ASP.NET reads the keys of Data Protection in a hosted service, which holds the host's start meanwhile. An
+    /// earlier call such as <c>AddSession</c> has put that service before the silo, where it would wait for the node in
+    /// vain if the keys are in GrainDb.
+    /// </summary>
+    private static void StartDataProtectionLater(IServiceCollection services)
+    {
+        var reader = services.FirstOrDefault(service =>
+            service.ServiceType == typeof(IHostedService)
+            && service.ImplementationType?.Assembly == typeof(KeyManagementOptions).Assembly
+        );
+        if (reader is not null && services.Remove(reader))
+            services.Add(reader);
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using GrainDb.Client;
 using GrainDb.Server.Steps;
 
 namespace GrainDb.Server;
@@ -16,23 +17,18 @@ public abstract class TransactionalStep<TInput, TOutput> : StepHandler, ITransac
 {
     /// <summary>Carries out the step.</summary>
     /// <exception cref="StepRejectedException">The step refuses for good. Its writes are discarded.</exception>
-    public abstract Task<TOutput> DoAsync(TInput input, LocalTransaction txn, StepContext context);
+    public abstract Task<TOutput> DoAsync(TInput input, Transaction txn, StepContext context);
 
     /// <summary>
     /// Undoes the step. It runs only after a <see cref="DoAsync"/> has committed, and gets that one's output. Others
     /// may have changed the keys since, so add the inverse and do not restore old values. A step without a compensation
     /// needs none.
     /// </summary>
-    public virtual Task UndoAsync(TInput input, TOutput output, LocalTransaction txn, StepContext context) =>
-        throw NoUndo();
+    public virtual Task UndoAsync(TInput input, TOutput output, Transaction txn, StepContext context) => throw NoUndo();
 
-    async Task<JsonElement> ITransactionalStep.DoAsync(JsonElement input, LocalTransaction txn, StepContext context) =>
+    async Task<JsonElement> ITransactionalStep.DoAsync(JsonElement input, Transaction txn, StepContext context) =>
         StepJson.WriteOutput(await DoAsync(StepJson.ReadInput<TInput>(input), txn, context));
 
-    Task ITransactionalStep.UndoAsync(
-        JsonElement input,
-        JsonElement output,
-        LocalTransaction txn,
-        StepContext context
-    ) => UndoAsync(StepJson.ReadInput<TInput>(input), StepJson.ReadOutput<TOutput>(output), txn, context);
+    Task ITransactionalStep.UndoAsync(JsonElement input, JsonElement output, Transaction txn, StepContext context) =>
+        UndoAsync(StepJson.ReadInput<TInput>(input), StepJson.ReadOutput<TOutput>(output), txn, context);
 }

@@ -4,7 +4,7 @@ using System.Text.Unicode;
 
 namespace GrainDb.Shared;
 
-/// <summary>The messages of both classes named <c>GrainDbException</c>, and the keys in all messages.</summary>
+/// <summary>The messages of the failures of client and node, and the keys in all messages.</summary>
 internal static class ErrorText
 {
     /// <summary>A message counts further keys. The exception has them all.</summary>

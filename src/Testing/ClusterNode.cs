@@ -44,9 +44,9 @@ public sealed class ClusterNode
             .ApplicationStopping.IsCancellationRequested;
 
     /// <summary>
-    /// The services of the node's silo: <c>LocalDatabase</c>, <see cref="IGrainFactory"/> and
-    /// <see cref="IClusterClient"/>, the interfaces of <c>GrainDb.Interfaces</c> such as <c>IKeyValueStore</c>, and
-    /// what <see cref="GrainDbClusterOptions.ConfigureNode"/> added. Every start of the node makes new ones.
+    /// The services of the node's silo: its <c>GrainDbClient</c>, <see cref="IGrainFactory"/>,
+    /// <see cref="IClusterClient"/>, and what <see cref="GrainDbClusterOptions.ConfigureNode"/> added. Every start of
+    /// the node makes new ones.
     /// </summary>
     /// <exception cref="InvalidOperationException">The node does not run.</exception>
     public IServiceProvider Services =>

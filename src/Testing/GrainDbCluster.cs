@@ -7,7 +7,7 @@ using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Placement.Links;
 using GrainDb.Interfaces.Nodes;
-using GrainDb.Server;
+using GrainDb.Server.Backend;
 using GrainDb.Server.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

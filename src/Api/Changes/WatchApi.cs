@@ -13,7 +13,7 @@ internal sealed class WatchApi(IChangeFeed feed, ApiOptions options, NodeStop st
     /// <summary>
     /// How long to wait for changes before a progress event. The feed needs some time more to learn its progress.
     /// </summary>
-    private static readonly TimeSpan IdleInterval = ChangeLimits.ProgressInterval - TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan IdleInterval = ChangeLimits.ProgressInterval - TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// How long a reader can read nothing before the node ends its stream. Shorter than the time for which ranges keep

@@ -63,14 +63,7 @@ internal static class IdempotencyKey
                 : throw BadInput.Request(
                     $"{(followsUnanswered ? UnansweredHeader : LifetimeHeader)} needs an {Header}."
                 );
-        if (key.Length > TransactionLimits.MaxIdempotencyKeyLength && Unquote(key) is { } bare)
-            key = bare;
-        if (key.Length is 0 or > TransactionLimits.MaxIdempotencyKeyLength)
-            throw BadInput.Request(
-                $"{Header} has {key.Length} characters; it must have 1 to {TransactionLimits.MaxIdempotencyKeyLength}."
-            );
-        if (key.AsSpan().ContainsAnyExceptInRange(' ', '~'))
-            throw BadInput.Request($"{Header} has characters other than printable ASCII.");
+        key = Check(key);
         var scopes = Caller.Of(context)?.ScopeDigest;
         return new(
             scopes is null ? key : InScopes(scopes, key),
@@ -81,6 +74,20 @@ internal static class IdempotencyKey
             FollowsUnanswered = followsUnanswered,
             NotAfter = notAfter,
         };
+    }
+
+    /// <summary>Returns the key as ranges store it, or refuses it.</summary>
+    public static string Check(string key)
+    {
+        if (key.Length > TransactionLimits.MaxIdempotencyKeyLength && Unquote(key) is { } bare)
+            key = bare;
+        if (key.Length is 0 or > TransactionLimits.MaxIdempotencyKeyLength)
+            throw BadInput.Request(
+                $"{Header} has {key.Length} characters; it must have 1 to {TransactionLimits.MaxIdempotencyKeyLength}."
+            );
+        if (key.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+            throw BadInput.Request($"{Header} has characters other than printable ASCII.");
+        return key;
     }
 
     /// <summary>

@@ -39,7 +39,6 @@ internal sealed class IntervalsApi(
     TimeProvider time
 )
 {
-    public const int MaxCountedKeys = 100_000;
     public const string AllParameter = "all";
 
     private static readonly string[] CountParameters =
@@ -65,37 +64,13 @@ internal sealed class IntervalsApi(
         var query = ReadInterval(request, AsOf.Parse(request.Query.Text(KeysApi.AsOfParameter), time));
         var caller = Caller.Of(context);
         caller?.Require(request.Keyspace, query);
-        var hash = ScanCursor.Hash(request.Keyspace, query);
-        if (request.Query.Cursor() is { } text)
-        {
-            var cursor = ScanCursor.Parse(SealedCursor.Open(caller, text), hash);
-            query = query with { AsOf = cursor.ReadTimestamp, ResumeKey = cursor.ResumeKey };
-        }
+        var cursor = request.Query.Cursor() is { } text ? SealedCursor.Open(caller, text) : null;
+        var counting = new RangeCount(store, request.Keyspace, query, request.Consistency);
+        var (count, snapshot, next) = await counting.StepAsync(cursor, request.Timeout, context.RequestAborted);
 
-        using var deadline = Deadline.Start(context, request.Timeout);
-        var count = 0;
-        // In a hash-partitioned keyspace a page can be empty, so the time bounds the work too.
-        do
-        {
-            // The page that finds the snapshot may have to be read twice, so it is short.
-            var limit = query.AsOf.IsZero ? KeyLimits.MaxScanLimit : MaxCountedKeys - count;
-            query = query with { Limit = limit, CountOnly = true };
-            var page = await store.ScanAsync(
-                request.Keyspace,
-                query,
-                request.Consistency,
-                deadline.Left,
-                context.RequestAborted
-            );
-            if (page.Failure is not null)
-                return GoneCursor.Of(page.Failure, request.Keyspace, continues: query.ResumeKey is not null);
-            count += page.Counted + page.Items.Count;
-            query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
-        } while (query.ResumeKey is not null && count < MaxCountedKeys && deadline.Left > request.Timeout / 2);
-
-        KeyHeaders.SetSnapshot(context.Response.Headers, query.AsOf, servedBy: null, request.Session);
+        KeyHeaders.SetSnapshot(context.Response.Headers, snapshot, servedBy: null, request.Session);
         await context.Response.WriteAsJsonAsync(
-            new KeyCount(count, query.AsOf.ToString()) { Cursor = Cursor(caller, hash, query.AsOf, query.ResumeKey) },
+            new KeyCount(count, snapshot.ToString()) { Cursor = next is null ? null : SealedCursor.Seal(caller, next) },
             context.RequestAborted
         );
         return null;

@@ -89,16 +89,21 @@ internal static class JsonOperands
     )
     {
         var bytes = Value(value, json, value64);
-        if (bytes.Length > maxValueBytes)
-            throw BadInput.Of(
-                ErrorCode.ValueTooLarge,
-                $"The value has {bytes.Length} bytes; the limit is {maxValueBytes}."
-            );
+        CheckSize(bytes.Length, maxValueBytes);
         var fallback =
             HasJson(json) ? MediaType.Json
             : value is not null ? MediaType.Text
             : "";
         return (bytes, MediaType.Check(contentType, fallback));
+    }
+
+    public static void CheckSize(int valueBytes, int maxValueBytes)
+    {
+        if (valueBytes > maxValueBytes)
+            throw BadInput.Of(
+                ErrorCode.ValueTooLarge,
+                $"The value has {valueBytes} bytes; the limit is {maxValueBytes}."
+            );
     }
 
     private static bool HasJson(JsonElement json) => json.ValueKind != JsonValueKind.Undefined;

@@ -20,11 +20,22 @@ internal static class ScanQueries
     ];
 
     /// <summary>Parses the query without its cursor.</summary>
-    public static ScanQuery Read(QueryParameters parameters, Timestamp asOf)
+    public static ScanQuery Read(QueryParameters parameters, Timestamp asOf) =>
+        Of(
+            parameters.Bytes("prefix", "prefix64"),
+            parameters.Bytes("start", "start64"),
+            parameters.Bytes("end", "end64")
+        ) with
+        {
+            AsOf = asOf,
+            Limit = parameters.Integer("limit", KeyLimits.DefaultScanLimit, 1, KeyLimits.MaxScanLimit),
+            Reverse = parameters.Flag("reverse"),
+            KeysOnly = parameters.Flag("keysOnly"),
+        };
+
+    /// <summary>The first page of the keys with a prefix, or between bounds.</summary>
+    public static ScanQuery Of(byte[]? prefix, byte[]? start, byte[]? end)
     {
-        var prefix = parameters.Bytes("prefix", "prefix64");
-        var start = parameters.Bytes("start", "start64");
-        var end = parameters.Bytes("end", "end64");
         if (prefix is not null && (start is not null || end is not null))
             throw BadInput.Request("prefix cannot be combined with start or end.");
         // No key lies below an empty end, so treat it as no end.
@@ -38,10 +49,10 @@ internal static class ScanQueries
         return new ScanQuery(
             prefix ?? start ?? [],
             prefix is not null ? ScanQuery.EndOfPrefix(prefix) : EndOf(end),
-            asOf,
-            parameters.Integer("limit", KeyLimits.DefaultScanLimit, 1, KeyLimits.MaxScanLimit),
-            parameters.Flag("reverse"),
-            parameters.Flag("keysOnly"),
+            AsOf: Timestamp.Zero,
+            KeyLimits.DefaultScanLimit,
+            Reverse: false,
+            KeysOnly: false,
             ResumeKey: null
         );
     }

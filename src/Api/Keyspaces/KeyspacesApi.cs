@@ -154,6 +154,6 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
                 : null,
         };
 
-    private static GrainDbException NotFound(string name) =>
+    public static GrainDbException NotFound(string name) =>
         BadInput.Of(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{QueryParameters.Shorten(name)}'.");
 }

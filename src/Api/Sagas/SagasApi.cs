@@ -107,7 +107,7 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
                 Definition = query.Text("definition"),
                 Region = query.Text("region"),
                 Step = query.Text(SagaRequest.StepParameter),
-                StartedBefore = ReadAge(query) is { } age ? time.GetUtcNow() - age : null,
+                StartedBefore = query.Text("olderThan") is { } age ? time.GetUtcNow() - ParseAge(age) : null,
                 Cursor = query.Cursor(),
                 Limit = query.Integer(SagaRequest.LimitParameter, DefaultLimit, 1, SagaQuery.MaxLimit),
             },
@@ -168,6 +168,5 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
     private static string IdOf(string key) =>
         $"key-{Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(key)).AsSpan(0, 16))}";
 
-    private static TimeSpan? ReadAge(QueryParameters query) =>
-        query.Text("olderThan") is { } text ? DurationText.Read("olderThan", text, TimeSpan.Zero, MaxAge) : null;
+    public static TimeSpan ParseAge(string text) => DurationText.Read("olderThan", text, TimeSpan.Zero, MaxAge);
 }

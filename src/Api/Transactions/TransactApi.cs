@@ -19,10 +19,7 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
         var key = IdempotencyKey.Read(context);
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var body = JsonBody.Parse(bytes, TransactionJson.Default.TransactBody);
-        var asked = _binder.Bind(body, RequestHash.Stamp(key, "POST /v1/transact", "", bytes)) with
-        {
-            RepeatsExactly = true,
-        };
+        var asked = _binder.Bind(body, Stamp(key, bytes)) with { RepeatsExactly = true };
         if (Caller.Of(context) is { } caller)
         {
             caller.Require(asked);
@@ -47,11 +44,14 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
         return null;
     }
 
+    public static IdempotencyStamp? Stamp(SentKey? key, ReadOnlySpan<byte> body) =>
+        RequestHash.Stamp(key, "POST /v1/transact", "", body);
+
     /// <summary>
     /// Whether the result has all reads and increments. If an answer inside the cluster is lost, the store repeats the
     /// request. A range that had already committed the transaction then knows its commit, but not its reads.
     /// </summary>
-    private static bool IsComplete(TransactRequest asked, TransactResult result) =>
+    public static bool IsComplete(TransactRequest asked, TransactResult result) =>
         result.Reads.Count == asked.Reads.Count
         && (
             !result.Committed
@@ -59,7 +59,7 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
             || result.Increments.Count == asked.Writes.Count
         );
 
-    private static Failure Incomplete(TransactResult result) =>
+    public static Failure Incomplete(TransactResult result) =>
         Failure.Unknown(
             ErrorCode.OutcomeUnknown,
             "The transaction may have committed, but its results were lost, because only requests with "

@@ -18,7 +18,7 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
 
     public TransactRequest Bind(TransactBody body, IdempotencyStamp? idempotency)
     {
-        CheckCounts(body, idempotency is not null);
+        CheckCounts(body.Checks?.Count ?? 0, body.Reads?.Count ?? 0, body.Writes?.Count ?? 0, idempotency is not null);
         var request = new TransactRequest
         {
             Isolation = Isolation.Parse(body.Isolation),
@@ -36,9 +36,8 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         return request;
     }
 
-    private static void CheckCounts(TransactBody body, bool isRepeatable)
+    public static void CheckCounts(int checks, int reads, int writes, bool isRepeatable)
     {
-        var (checks, reads, writes) = (body.Checks?.Count ?? 0, body.Reads?.Count ?? 0, body.Writes?.Count ?? 0);
         if (checks + reads + writes == 0)
             throw BadInput.Request("The JSON body is wrong at $: it has no checks, no reads and no writes.");
         RequireAtMost(TransactionLimits.MaxChecksOrReads, Checks, checks);
@@ -169,12 +168,8 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
                 default
             );
         var value = JsonOperands.Value(body.Value, body.Json, body.Value64);
-        return value.Length <= maxValueBytes
-            ? new TransactCheck(keyspace, key, CheckKind.ValueEquals, Timestamp.Zero, value)
-            : throw BadInput.Of(
-                ErrorCode.ValueTooLarge,
-                $"The value has {value.Length} bytes; the limit is {maxValueBytes}."
-            );
+        JsonOperands.CheckSize(value.Length, maxValueBytes);
+        return new TransactCheck(keyspace, key, CheckKind.ValueEquals, Timestamp.Zero, value);
     }
 
     private TransactRead BindRead(TransactReadBody body)

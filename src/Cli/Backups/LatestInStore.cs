@@ -33,16 +33,16 @@ internal static class LatestInStore
                 : LatestBackup.Choose(List(store), Guid.Empty, new(LatestBackup.Name) { Database = database }).Name;
             return given[..^LatestBackup.Name.Length] + name + BackupDirectory.Extension;
         }
-        catch (GrainDbException refusal)
+        catch (Exception exception) when (Failure.Of(exception) is { } refusal)
         {
-            throw refusal.Failure.Code switch
+            throw refusal.Code switch
             {
                 ErrorCode.BackupNotFound => new VerbException(
                     $"There is no readable backup{(database is null ? "" : " of that database")} for {given}.",
                     ExitCode.No
                 ),
-                ErrorCode.BackupDamaged => new VerbException($"{refusal.Failure.Detail}.", ExitCode.No),
-                _ => new VerbException($"{refusal.Failure.Detail}.", ExitCode.Failed),
+                ErrorCode.BackupDamaged => new VerbException($"{refusal.Detail}.", ExitCode.No),
+                _ => new VerbException($"{refusal.Detail}.", ExitCode.Failed),
             };
         }
     }

@@ -6,6 +6,7 @@ using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
 using GrainDb.Client.Http;
+using GrainDb.Client.Remote;
 using GrainDb.Client.Wire;
 
 namespace GrainDb.Cli.Data;
@@ -63,7 +64,7 @@ internal sealed class GetVerb : KeyspaceVerb
             return answer
                 .Read(WireJson.Default.SiblingsDocument)
                 .Siblings.ConvertAll(sibling => new Row(key, sibling.ReadValue(), sibling.ExpiresAt, sibling.Version));
-        return keyspace.ReadEntry(key, answer) is { } entry
+        return HttpKeys.ToKeyRead(keyspace.View, key, answer).Row is { } entry
             ? [new Row(key, entry.Value, entry.ExpiresAt, entry.Version) { LeaseDigest = entry.LeaseDigest }]
             : [];
     }

@@ -1,8 +1,10 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Bulk;
 using GrainDb.Client.Http;
+using GrainDb.Client.Remote;
 using GrainDb.Client.Wire;
 
 namespace GrainDb.Cli.Data;
@@ -37,11 +39,9 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
 
     private async IAsyncEnumerable<Row> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var path =
-            $"/v1/kv/{UrlPath.Segment(keyspace)}{range.ToQuery(Math.Min(Limit ?? PageSize, PageSize))}"
-            + (KeysOnly ? "&keysOnly=true" : "")
-            + (IsExact ? "&exact=true" : "")
-            + (AsOf is null ? "" : $"&asOf={Uri.EscapeDataString(AsOf)}");
+        var view = new ReadView(keyspace, KeepsBytes: IsExact, ReadLevel.Linearizable, Session: null);
+        var first = new PageRequest(range, Math.Min(Limit ?? PageSize, PageSize)) { KeysOnly = KeysOnly };
+        var path = HttpKeys.WithAsOf(HttpKeys.PathOfPage("/v1/kv", view, first), AsOf);
         await foreach (var page in ReadAhead.PagesAsync<ScanPage>(AskAsync, IsLast, cancellationToken))
         {
             ReadTimestamp = page.ReadTimestamp;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Http;
-using GrainDb.Client.Leasing;
+using GrainDb.Client.Remote;
 using GrainDb.Interfaces.Leases;
 
 namespace GrainDb.Cli.Leases;
@@ -17,7 +17,7 @@ internal sealed class EndLeaseVerb()
     )
 {
     protected override Call Ask(string id) =>
-        LeaseDigest.IsValid(id) ? Call.WriteAgain(HttpMethod.Delete, PathOfDigest(id)) : HttpLeaseCalls.End(id);
+        LeaseDigest.IsValid(id) ? Call.WriteAgain(HttpMethod.Delete, PathOfDigest(id)) : HttpLeases.End(id);
 
     protected override void Print(VerbContext context, string id, JsonElement answer) =>
         context.Output.Result(new { Id = id, Ended = true }, $"Ended lease {id}.");

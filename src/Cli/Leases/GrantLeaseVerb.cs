@@ -1,8 +1,8 @@
 using System.CommandLine;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Running;
-using GrainDb.Client.Core.Leasing;
-using GrainDb.Client.Leasing;
+using GrainDb.Client;
+using GrainDb.Client.Remote;
 
 namespace GrainDb.Cli.Leases;
 
@@ -36,8 +36,8 @@ internal sealed class GrantLeaseVerb : KeyspaceVerb
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var key = context.Get(_key) is { } text ? new LockKey(KeyspaceName(context), ToKey(context, text).Bytes) : null;
-        var call = HttpLeaseCalls.Grant(context.Get(_ttl)!.Value, key);
+        QualifiedKey? key = context.Get(_key) is { } text ? new(KeyspaceName(context), ToKey(context, text)) : null;
+        var call = HttpLeases.Grant(context.Get(_ttl)!.Value, key);
         var lease = await context.Connection.ReadAsync(call, cancellationToken);
         context.Output.Result(lease, lease.Text("id"));
         return ExitCode.Success;

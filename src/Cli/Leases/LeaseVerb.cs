@@ -3,8 +3,8 @@ using System.Text.Json;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Core;
 using GrainDb.Client.Http;
-using GrainDb.Client.Leasing;
 using GrainDb.Interfaces.Leases;
 
 namespace GrainDb.Cli.Leases;
@@ -46,7 +46,7 @@ internal abstract class LeaseVerb : Verb
             Print(context, id, await context.Connection.ReadAsync(Ask(id), cancellationToken));
             return ExitCode.Success;
         }
-        catch (GrainDbException exception) when (exception.Code == HttpLeaseCalls.LeaseEnded)
+        catch (GrainDbException exception) when (exception.Code == Failure.LeaseEnded)
         {
             throw new VerbException($"The lease {id} has ended.", ExitCode.No);
         }

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Http;
-using GrainDb.Client.Leasing;
+using GrainDb.Client.Remote;
 
 namespace GrainDb.Cli.Leases;
 
@@ -16,7 +16,7 @@ internal sealed class RenewLeaseVerb()
         takesDigest: false
     )
 {
-    protected override Call Ask(string id) => HttpLeaseCalls.Renew(id);
+    protected override Call Ask(string id) => HttpLeases.Renew(id);
 
     protected override void Print(VerbContext context, string id, JsonElement answer) =>
         context.Output.Result(new { Id = id, Renewed = true }, $"Renewed lease {id}.");

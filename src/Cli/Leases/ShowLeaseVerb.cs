@@ -1,7 +1,7 @@
 using System.Text.Json;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Http;
-using GrainDb.Client.Leasing;
+using GrainDb.Client.Remote;
 using GrainDb.Interfaces.Leases;
 
 namespace GrainDb.Cli.Leases;
@@ -18,7 +18,7 @@ internal sealed class ShowLeaseVerb()
     )
 {
     protected override Call Ask(string id) =>
-        LeaseDigest.IsValid(id) ? Call.Harmless(HttpMethod.Get, PathOfDigest(id)) : HttpLeaseCalls.Show(id);
+        LeaseDigest.IsValid(id) ? Call.Harmless(HttpMethod.Get, PathOfDigest(id)) : HttpLeases.Show(id);
 
     protected override void Print(VerbContext context, string id, JsonElement answer)
     {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Core.Queries;
+using GrainDb.Client.Remote;
 
 namespace GrainDb.Cli.Queries;
 
@@ -67,7 +68,7 @@ internal sealed class CreateIndexVerb : KeyspaceVerb
         }
 
         context.Output.Result(
-            await context.Connection.GetAsync(keyspace.IndexPath(name), cancellationToken),
+            await context.Connection.GetAsync(HttpCatalog.IndexPath(keyspace.Name, name), cancellationToken),
             $"Index {name} is ready."
         );
         return ExitCode.Success;

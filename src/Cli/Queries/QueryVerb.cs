@@ -6,6 +6,8 @@ using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
 using GrainDb.Client.Core.Queries;
+using GrainDb.Client.Remote;
+using GrainDb.Client.Wire;
 using GrainDb.Engine.Filters;
 
 namespace GrainDb.Cli.Queries;
@@ -81,9 +83,13 @@ internal sealed class QueryVerb : KeyspaceVerb
             output.Note(QueryNotes.OfPassedOver(passedOver));
         return ExitCode.Success;
 
-        Task<FoundPage<Row>> ReadAsync(QueryText asked, CancellationToken token) =>
-            Keyspace(context)
-                .QueryJsonAsync(asked.ToBody(), new(asked.Prefix), row => RowScan.ToRow(row, asked.KeysOnly), token);
+        // As JSON and not as a frame of rows, so that each value is on one line.
+        async Task<FoundPage<Row>> ReadAsync(QueryText asked, CancellationToken token)
+        {
+            var call = HttpKeys.QueryCall(Keyspace(context).View, asked.ToBody(), new(asked.Prefix));
+            var page = (await context.Connection.SendAsync(call, token)).Read(WireJson.Default.QueryPage);
+            return page.With(page.Items?.ConvertAll(row => RowScan.ToRow(row, asked.KeysOnly)) ?? []);
+        }
     }
 
     private static void PrintGroups(Output output, QueryText text, IReadOnlyCollection<FoundGroup> groups)

@@ -3,6 +3,7 @@ using System.Text.Json;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Remote;
 
 namespace GrainDb.Cli.Sagas;
 

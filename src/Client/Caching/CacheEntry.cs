@@ -60,7 +60,7 @@ internal sealed record CacheEntry(
                 "The absolute expiration must be in the future."
             );
 
-        static long? Milliseconds(TimeSpan? time) => time is { } given ? Http.Durations.Milliseconds(given) : null;
+        static long? Milliseconds(TimeSpan? time) => time is { } given ? Core.Durations.Milliseconds(given) : null;
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using GrainDb.Client.Core;
 using GrainDb.Client.Http;
 
 namespace GrainDb.Client.Caching;

@@ -4,6 +4,8 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Client.Core;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Wire;
 using GrainDb.Shared.Bundles;
 using GrainDb.Shared.Rows;
@@ -38,7 +40,7 @@ internal sealed class Answer
         var retryAfter = TimeSpan.FromSeconds(
             int.TryParse(Header("Retry-After"), CultureInfo.InvariantCulture, out var seconds) ? seconds : 0
         );
-        Failure = Failure.Read(status, retryAfter, MediaType, Body.Span);
+        Failure = Problems.Read(status, retryAfter, MediaType, Body.Span);
     }
 
     /// <summary>The request ran in a bundle, which has no room for its answer.</summary>
@@ -78,7 +80,7 @@ internal sealed class Answer
         return new(
             response,
             body,
-            Failure.Read(response.StatusCode, retryAfter, response.Content.Headers.ContentType?.MediaType, body)
+            Problems.Read(response.StatusCode, retryAfter, response.Content.Headers.ContentType?.MediaType, body)
         );
     }
 
@@ -89,6 +91,16 @@ internal sealed class Answer
         : null;
 
     public string? Header(string name) => _headers is null ? _part.FindHeader(name) : Find(_headers, name);
+
+    /// <summary>Lets a session see what this answer has seen.</summary>
+    public void Advance(Session session)
+    {
+        if (
+            Header("GrainDb-Session") is { } token
+            && (Header("GrainDb-Commit-Timestamp") ?? Header("GrainDb-Read-Timestamp")) is { } timestamp
+        )
+            session.Advance(token, timestamp);
+    }
 
     /// <summary>The same answer with what is known from all attempts.</summary>
     public Answer With(Failure failure)
@@ -129,15 +141,15 @@ internal sealed class Answer
         return JsonSerializer.Deserialize((Require()._rows?.Members ?? Body).Span, type)!;
     }
 
-    /// <summary>Reads the entries of a page, in whichever form they came.</summary>
+    /// <summary>Reads the rows of a page, in whichever form they came.</summary>
     /// <param name="items">Those of the page that <see cref="Read"/> has returned.</param>
-    /// <param name="format">Of the values.</param>
-    public IEnumerable<Entry<T>> ReadEntries<T>(List<RowDocument> items, ValueFormat<T> format) =>
-        _rows?.ReadEntries(format) ?? items.Select(row => row.ToEntry(row.ReadKey(), format));
+    /// <param name="keepsBytes">See <see cref="ReadView.KeepsBytes"/>.</param>
+    public IEnumerable<StoredRow> ReadRows(List<RowDocument>? items, bool keepsBytes) =>
+        _rows?.ReadRows(keepsBytes) ?? items?.Select(row => row.ToRow(row.ReadKey())) ?? [];
 
-    /// <summary>The same as <see cref="ReadEntries"/> for a page without values.</summary>
-    public IEnumerable<Key> ReadKeys(List<RowDocument> items) =>
-        _rows?.ReadKeys() ?? items.Select(row => row.ReadKey());
+    /// <summary>The key of the last of those rows; null if there is none.</summary>
+    public Key? ReadLastKey(List<RowDocument>? items) =>
+        _rows is null ? items?.LastOrDefault()?.ReadKey() : _rows.LastKey;
 
     /// <summary>
     /// Returns a header as it came. Parsing it would cost time, and change how a stored media type is spelled.

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using GrainDb.Client.Core;
 using GrainDb.Shared.Bundles;
 
 namespace GrainDb.Client.Http;

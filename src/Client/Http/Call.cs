@@ -1,4 +1,5 @@
 using System.Buffers;
+using GrainDb.Client.Core;
 using GrainDb.Shared.Bundles;
 using GrainDb.Shared.Rows;
 
@@ -213,7 +214,7 @@ internal sealed class Call
         return this;
     }
 
-    /// <summary>Asks for a page as lengths and stored bytes. Nodes before 0.6.0 answer with JSON.</summary>
+    /// <summary>Asks for a page as lengths and stored bytes.</summary>
     public Call AcceptingRows()
     {
         AcceptsRows = true;
@@ -234,7 +235,7 @@ internal sealed class Call
             }
         );
 
-    /// <summary>Asks for the stored bytes of JSON values. Nodes of earlier versions ignore this.</summary>
+    /// <summary>Asks for the stored bytes of JSON values.</summary>
     public Call Exact(bool isExact) => With("GrainDb-Exact", isExact ? "true" : null);
 
     public Call With(string header, string? value)
@@ -310,12 +311,4 @@ internal sealed class Call
         value.AsSpan().ContainsAnyExceptInRange(' ', '~')
             ? throw new ArgumentException($"{name} has characters other than printable ASCII.", nameof(value))
             : value;
-}
-
-/// <summary>Durations as the API takes them, in whole milliseconds.</summary>
-internal static class Durations
-{
-    public static string Format(TimeSpan duration) => $"{Milliseconds(duration)}ms";
-
-    public static long Milliseconds(TimeSpan duration) => (long)Math.Ceiling(duration.TotalMilliseconds);
 }

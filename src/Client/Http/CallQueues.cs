@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using GrainDb.Client.Core;
 using GrainDb.Shared.Admission;
 
 namespace GrainDb.Client.Http;

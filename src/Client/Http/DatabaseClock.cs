@@ -1,4 +1,5 @@
 using System.Globalization;
+using GrainDb.Client.Core;
 
 namespace GrainDb.Client.Http;
 

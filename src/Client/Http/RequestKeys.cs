@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using GrainDb.Client.Core;
 using GrainDb.Shared;
 
 namespace GrainDb.Client.Http;

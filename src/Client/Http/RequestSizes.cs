@@ -1,3 +1,5 @@
+using GrainDb.Client.Core;
+
 namespace GrainDb.Client.Http;
 
 /// <summary>

@@ -19,7 +19,7 @@ internal static class RetryRules
         failure.Outcome switch
         {
             Outcome.Unknown => !failure.IsUndecidable,
-            Outcome.NotApplied => failure.IsTemporary && !(isInTransaction && IsOverForTransaction(failure)),
+            Outcome.NotApplied => failure.IsTemporary && !(isInTransaction && failure.EndsTransaction),
             _ => false,
         };
 
@@ -38,15 +38,6 @@ internal static class RetryRules
         return last.Code == Failure.UntimelyAttempt ? before ?? last : last;
     }
 
-    /// <summary>Whether a transaction certainly had no effect and can run again from its beginning.</summary>
-    public static bool IsOverForTransaction(Failure failure) =>
-        failure
-            is { Outcome: Outcome.NotApplied }
-                and (
-                    { Code: Failure.TransactionConflict or Failure.TransactionExpired }
-                    or { IsFinal: true, IsTemporary: true }
-                );
-
     /// <summary>
     /// Returns what the caller of a request is told after its last attempt. Whoever refuses that one may know nothing
     /// about an earlier attempt, which may have taken effect elsewhere. So the outcome stays unknown once it was,
@@ -61,7 +52,7 @@ internal static class RetryRules
         return
             isEarlierUnknown
             && last is { Outcome: not Outcome.Applied, IsFinal: false }
-            && !(call.IsInTransaction && IsOverForTransaction(last))
+            && !(call.IsInTransaction && last.EndsTransaction)
             ? last with
             {
                 Outcome = Outcome.Unknown,

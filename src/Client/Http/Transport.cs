@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using GrainDb.Client.Core;
 using GrainDb.Client.Core.Transactions;
 using GrainDb.Shared.Admission;
 
@@ -58,8 +59,6 @@ internal sealed class Transport : IDisposable
 
     /// <summary>Null unless the client resolves its endpoints.</summary>
     public EndpointResolver? Resolver => _resolver;
-
-    public TransactionHints Transactions { get; } = new();
 
     public WaitingBegins<QualifiedKey> WaitingBegins { get; }
 
@@ -297,7 +296,8 @@ internal sealed class Transport : IDisposable
                 }
             }
             answer = Note(endpoint, answer);
-            call.Session?.Advance(answer);
+            if (call.Session is { } session)
+                answer.Advance(session);
             return answer;
         }
         catch (Exception exception) when (IsNoAnswer(exception, cancellationToken))

@@ -3,6 +3,8 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Queries;
 
 namespace GrainDb.Client.Wire;
 
@@ -18,13 +20,10 @@ internal sealed record ProblemDocument(
     DateTimeOffset? Now
 );
 
-/// <summary>The kind of a keyspace.</summary>
-internal sealed record KeyspaceDocument(string Family, string? Conflict);
-
 /// <summary>All keyspaces.</summary>
 internal sealed record KeyspaceList(List<ListedKeyspace> Keyspaces);
 
-/// <summary>One of all keyspaces.</summary>
+/// <summary>A keyspace. A strong one has no conflict policy.</summary>
 internal sealed record ListedKeyspace(string Name, string? Conflict, bool System);
 
 /// <summary>A page of a scan. It has no items if it is part of a <see cref="RowFrame"/>.</summary>
@@ -42,7 +41,26 @@ internal sealed record QueryPage(
     decimal? Sum,
     long Skipped,
     List<GroupDocument>? Groups
-);
+)
+{
+    /// <summary>The same page with its items in another form.</summary>
+    public FoundPage<TItem> With<TItem>(List<TItem> items) =>
+        new(items, Count, Cursor, ReadTimestamp)
+        {
+            Index = Index,
+            Examined = Examined,
+            PassedOver = PassedOver,
+            Groups = Sum is { } sum
+                ? [new("null", Count, sum, Skipped)]
+                : Groups?.ConvertAll(each => new FoundGroup(
+                    each.Value.GetRawText(),
+                    each.Count,
+                    each.Sum,
+                    each.Skipped
+                ))
+                    ?? [],
+        };
+}
 
 internal sealed record GroupDocument(JsonElement Value, long Count, decimal Sum, long Skipped);
 
@@ -65,13 +83,7 @@ internal sealed record SiblingsDocument(List<RowDocument> Siblings);
 internal sealed record DataTypeDocument(string Type, JsonElement Value, string Context);
 
 /// <summary>An open interactive transaction.</summary>
-internal sealed record OpenTransaction(
-    string Id,
-    string ReadTimestamp,
-    bool TakesWrites = false,
-    List<ClaimedValue>? Claimed = null,
-    bool TakesClaimOptions = false
-);
+internal sealed record OpenTransaction(string Id, string ReadTimestamp, List<ClaimedValue>? Claimed = null);
 
 /// <summary>The value of a claimed key, by its place in the claim.</summary>
 internal sealed record ClaimedValue(int Index, string Version, string ContentType, string Value64);
@@ -125,28 +137,24 @@ internal sealed record RowDocument
 
     public bool Found { get; init; }
 
-    /// <summary>Of a delete; null for other writes, and from nodes of earlier versions.</summary>
+    /// <summary>Of a delete; null for other writes, and if the answer does not say.</summary>
     public bool? Existed { get; init; }
 
     /// <summary>The key. A row with both forms has text that no path can contain.</summary>
     public Key ReadKey() => Key64 is null ? new Key(Key ?? "") : new Key(Base64Url.DecodeFromChars(Key64));
 
-    public Entry<T> ToEntry<T>(Key key, ValueFormat<T> format) =>
-        new(key, ReadValue(key, format), Version ?? "", ExpiresAt) { LeaseDigest = LeaseDigest };
+    public StoredRow ToRow(Key key) => new(key, ReadValue(), Version ?? "", ExpiresAt, LeaseDigest);
 
-    /// <exception cref="ValueFormatException">It has another type.</exception>
-    public T ReadValue<T>(Key key, ValueFormat<T> format, string? cursor = null) =>
-        format.Read(key, ReadValue(), cursor);
-
+    /// <summary>The value is empty for a deletion, and on a page of keys.</summary>
     public Blob ReadValue() => new(ReadBytes(), ContentType ?? "application/octet-stream");
 
     private ReadOnlyMemory<byte> ReadBytes()
     {
         if (Value64 is not null)
             return Base64Url.DecodeFromChars(Value64);
-        return Json.ValueKind == JsonValueKind.Undefined
-            ? Encoding.UTF8.GetBytes(Value.GetString()!)
-            : JsonMarshal.GetRawUtf8Value(Json).ToArray();
+        if (Json.ValueKind != JsonValueKind.Undefined)
+            return JsonMarshal.GetRawUtf8Value(Json).ToArray();
+        return Value.ValueKind == JsonValueKind.Undefined ? [] : Encoding.UTF8.GetBytes(Value.GetString()!);
     }
 }
 
@@ -163,7 +171,6 @@ internal readonly record struct RangeStart(long Id, string Start64, bool Leads);
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(LayoutDocument))]
 [JsonSerializable(typeof(ProblemDocument))]
-[JsonSerializable(typeof(KeyspaceDocument))]
 [JsonSerializable(typeof(KeyspaceList))]
 [JsonSerializable(typeof(ScanPage))]
 [JsonSerializable(typeof(QueryPage))]

@@ -4,15 +4,9 @@ using GrainDb.Client.Core.Values;
 
 namespace GrainDb.Client.Wire;
 
-/// <summary>Members that several bodies have.</summary>
+/// <summary>Members that the bodies of counters, sets, maps and registers have.</summary>
 internal static class JsonMembers
 {
-    public static void WriteOperand(this Utf8JsonWriter json, string keyspace, Key key)
-    {
-        json.WriteString("keyspace"u8, keyspace);
-        json.WriteString("key64"u8, key.ToBase64());
-    }
-
     /// <summary>Writes elements or fields. Like keys, they refuse text that has no UTF-8.</summary>
     public static void WriteNames(this Utf8JsonWriter json, string[] names)
     {
@@ -50,17 +44,5 @@ internal static class JsonMembers
         {
             throw ValueJson.CannotStore(key.Quoted, refusal);
         }
-    }
-
-    public static void WriteTimeToLive(this Utf8JsonWriter json, TimeSpan? ttl)
-    {
-        if (ttl is { } time)
-            json.WriteString("ttl"u8, Ttl.Format(time));
-    }
-
-    public static void WriteIsolation(this Utf8JsonWriter json, Isolation isolation)
-    {
-        if (isolation != Isolation.Default)
-            json.WriteString("isolation"u8, isolation == Isolation.Serializable ? "serializable"u8 : "snapshot"u8);
     }
 }

@@ -2,20 +2,29 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Shared.Rows;
 
 namespace GrainDb.Client.Wire;
 
 /// <summary>
 /// A page in the <see cref="RowFormat"/>. The whole frame is checked before any row is read, so a program never sees a
-/// part of a damaged page. What it returns shares no memory with the frame, because a single key that a program keeps
-/// would otherwise keep megabytes alive.
+/// part of a damaged page. What a program keeps shares no memory with the frame, because a single key would
+/// otherwise keep megabytes alive.
 /// </summary>
 internal sealed class RowFrame
 {
     private readonly ReadOnlyMemory<byte> _rows;
 
-    private RowFrame(ReadOnlyMemory<byte> members, ReadOnlyMemory<byte> rows) => (Members, _rows) = (members, rows);
+    private RowFrame(ReadOnlyMemory<byte> members, ReadOnlyMemory<byte> rows, Key? lastKey)
+    {
+        Members = members;
+        _rows = rows;
+        LastKey = lastKey;
+    }
+
+    /// <summary>Null for a page without rows.</summary>
+    public Key? LastKey { get; }
 
     /// <summary>The page as a JSON object without <c>items</c>.</summary>
     public ReadOnlyMemory<byte> Members { get; }
@@ -35,20 +44,17 @@ internal sealed class RowFrame
         if (memberBytes > content.Length || content.Span[..(int)memberBytes] is not [(byte)'{', .., (byte)'}'])
             throw new InvalidDataException("It does not begin with a JSON object.");
         var rows = content[(int)memberBytes..];
-        if (CountRows(rows.Span) is var found && found != count)
+        if (CountRows(rows.Span, out var lastRowBytes) is var found && found != count)
             throw new InvalidDataException($"It announces {count} rows, and has {found}.");
-        return new(content[..(int)memberBytes], rows);
+        var last = rows[^lastRowBytes..];
+        return new(
+            content[..(int)memberBytes],
+            rows,
+            last.IsEmpty ? default(Key?) : new Key(Row.Take(ref last).Key.ToArray())
+        );
     }
 
-    public IEnumerable<Key> ReadKeys()
-    {
-        for (var rest = _rows; !rest.IsEmpty; )
-            yield return new(Row.Take(ref rest).Key.ToArray());
-    }
-
-    /// <summary>Parses each value when its entry is asked for, so one of another type fails at its place.</summary>
-    /// <exception cref="ValueFormatException">A value is no <typeparamref name="T"/>.</exception>
-    public IEnumerable<Entry<T>> ReadEntries<T>(ValueFormat<T> format)
+    public IEnumerable<StoredRow> ReadRows(bool keepsBytes)
     {
         var mediaType = "";
         for (var rest = _rows; !rest.IsEmpty; )
@@ -57,27 +63,23 @@ internal sealed class RowFrame
             // Most rows have the media type of the row before, and can share its string.
             if (!Ascii.Equals(row.MediaType, mediaType))
                 mediaType = Encoding.ASCII.GetString(row.MediaType);
-            yield return ToEntry(row, mediaType, format);
+            yield return ToStoredRow(row, mediaType, keepsBytes);
         }
     }
 
-    private static Entry<T> ToEntry<T>(Row row, string mediaType, ValueFormat<T> format)
-    {
-        var (key, head) = (new Key(row.Key.ToArray()), row.Head);
-        return new(
-            key,
-            format.Read(key, new Blob(format.KeepsBytes ? row.Value.ToArray() : row.Value, mediaType)),
-            head.Version == 0 ? "" : head.Version.ToString("x16", CultureInfo.InvariantCulture),
-            head.ExpiresAt == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)head.ExpiresAt)
-        )
-        {
-            LeaseDigest = row.Lease.IsEmpty ? null : Encoding.ASCII.GetString(row.Lease),
-        };
-    }
+    private static StoredRow ToStoredRow(Row row, string mediaType, bool keepsBytes) =>
+        new(
+            new(row.Key.ToArray()),
+            new(keepsBytes ? row.Value.ToArray() : row.Value, mediaType),
+            row.Head.Version == 0 ? "" : row.Head.Version.ToString("x16", CultureInfo.InvariantCulture),
+            row.Head.ExpiresAt == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)row.Head.ExpiresAt),
+            row.Lease.IsEmpty ? null : Encoding.ASCII.GetString(row.Lease)
+        );
 
     /// <exception cref="InvalidDataException">A row is not whole, or could not become an entry.</exception>
-    private static int CountRows(ReadOnlySpan<byte> rows)
+    private static int CountRows(ReadOnlySpan<byte> rows, out int lastRowBytes)
     {
+        lastRowBytes = 0;
         var count = 0;
         for (; !rows.IsEmpty; count++)
         {
@@ -85,7 +87,8 @@ internal sealed class RowFrame
                 throw new InvalidDataException($"It ends inside a row, after {count} whole ones.");
             if (head.KeyBytes == 0 || head.ExpiresAt > RowHead.LastExpiry)
                 throw new InvalidDataException($"Its row {count + 1} has no key, or an expiry after the year 9999.");
-            rows = rows[(int)head.RowBytes..];
+            lastRowBytes = (int)head.RowBytes;
+            rows = rows[lastRowBytes..];
         }
 
         return count;

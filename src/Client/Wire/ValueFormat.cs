@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Queries;
 using GrainDb.Client.Core.Values;
 
@@ -8,13 +9,8 @@ namespace GrainDb.Client.Wire;
 /// <summary>Turns the values of a keyspace into bytes, and back.</summary>
 internal abstract class ValueFormat<T>
 {
-    /// <summary>
-    /// Whether a value shows the white space of its JSON, so that reads must ask for the stored bytes.
-    /// </summary>
-    public virtual bool IsExact => false;
-
-    /// <summary>Whether a value that was read still refers to the bytes that it was read from.</summary>
-    public virtual bool KeepsBytes => true;
+    /// <summary>See <see cref="ReadView.KeepsBytes"/>.</summary>
+    public abstract bool KeepsBytes { get; }
 
     /// <summary>For queries; null unless the values are typed JSON.</summary>
     public virtual ValueShape? Shape => null;
@@ -54,24 +50,20 @@ internal abstract class ValueFormat<T>
         }
     }
 
-    /// <summary>Only for the released methods that throw <see cref="JsonException"/> instead.</summary>
-    public T ReadAsReleased(Key key, Blob stored)
-    {
-        try
-        {
-            return Read(key, stored);
-        }
-        catch (ValueFormatException exception)
-        {
-            throw ValueJson.AsReleased(exception);
-        }
-    }
+    /// <inheritdoc cref="Read(Key, Blob, string)"/>
+    public Entry<T> ToEntry(StoredRow row) =>
+        new(row.Key, Read(row.Key, row.Value), row.Version, row.ExpiresAt) { LeaseDigest = row.LeaseDigest };
+
+    /// <inheritdoc cref="Read(Key, Blob, string)"/>
+    public Entry<T>? ToEntry(StoredRow? row) => row is { } found ? ToEntry(found) : null;
 }
 
 /// <summary>Values that are bytes already.</summary>
 internal sealed class BlobFormat : ValueFormat<Blob>
 {
-    public override bool IsExact => true;
+    public static BlobFormat Instance { get; } = new();
+
+    public override bool KeepsBytes => true;
 
     public override Blob Write(Blob value) => value;
 

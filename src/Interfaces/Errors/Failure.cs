@@ -80,6 +80,9 @@ public sealed record Failure(
 
     static Failure IFailable<Failure>.Failed(Failure failure) => failure;
 
+    /// <summary>The failure that a store has thrown; null for any other exception.</summary>
+    public static Failure? Of(Exception exception) => (exception as GrainDbException)?.Failure;
+
     /// <summary>A failure without any effect.</summary>
     public static Failure NotApplied(ErrorCode code, string detail) => new(code, Outcome.NotApplied, detail);
 

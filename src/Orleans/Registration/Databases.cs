@@ -5,13 +5,12 @@ using Orleans.Configuration;
 
 namespace GrainDb.Providers.Registration;
 
-/// <summary>The databases of one host. Providers on the same one get the same <see cref="IRows"/>.</summary>
-internal sealed class Databases(IOptions<ClusterOptions> cluster, IOwnNodeRows? ownNode = null) : IDisposable
+/// <summary>The databases of one host. Providers on the same one get the same client.</summary>
+internal sealed class Databases(IOptions<ClusterOptions> cluster, OwnNode? ownNode = null) : IDisposable
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, GrainDbClient> _clients = new(StringComparer.Ordinal);
-    private readonly Dictionary<GrainDbClient, ClientRows> _rows = [];
-    private readonly Dictionary<(IRows, string), List<GrainDbProviderOptions>> _uses = [];
+    private readonly Dictionary<(GrainDbClient, string), List<GrainDbProviderOptions>> _uses = [];
 
     /// <param name="provider">Names the provider in errors.</param>
     /// <param name="options">Its settings.</param>
@@ -26,19 +25,19 @@ internal sealed class Databases(IOptions<ClusterOptions> cluster, IOwnNodeRows? 
 
         lock (_gate)
         {
-            var rows = Connect(provider, options);
-            if (options is GrainDbClusteringOptions && IsOwnNode(options))
+            var client = Connect(provider, options);
+            if (options is GrainDbClusteringOptions && (client.Backend.IsOwnNode || NamesOwnNode(options)))
                 throw Wrong(
                     provider,
                     "a silo's own node cannot keep the table that it needs for its start. "
                         + "Give the ConnectionString of another cluster, or call UseGrainDbMembership."
                 );
-            if (!_uses.TryGetValue((rows, options.Keyspace), out var users))
-                _uses[(rows, options.Keyspace)] = users = [];
+            if (!_uses.TryGetValue((client, options.Keyspace), out var users))
+                _uses[(client, options.Keyspace)] = users = [];
             users.Add(options);
             if (users[0].GetType() != options.GetType())
                 throw Wrong(provider, $"a provider of another kind uses the keyspace '{options.Keyspace}'.");
-            return new(rows, options.Keyspace, cluster.Value.ServiceId, () => RetentionOf(users));
+            return new(client, options.Keyspace, cluster.Value.ServiceId, () => RetentionOf(users));
         }
     }
 
@@ -61,20 +60,17 @@ internal sealed class Databases(IOptions<ClusterOptions> cluster, IOwnNodeRows? 
                 ?? RowTable.DefaultRetention;
     }
 
-    private bool IsOwnNode(GrainDbProviderOptions options) =>
-        options.Client is null
-        && (
-            options.ConnectionString is null
-            || GrainDbClientOptions
-                .Parse(options.ConnectionString)
-                .Endpoints.Any(endpoint =>
-                    Uri.TryCreate(endpoint, UriKind.Absolute, out var uri)
-                    && uri.IsLoopback
-                    && uri.Port == ownNode?.HttpPort
-                )
-        );
+    private bool NamesOwnNode(GrainDbProviderOptions options) =>
+        options is { Client: null, ConnectionString: { } text }
+        && GrainDbClientOptions
+            .Parse(text)
+            .Endpoints.Any(endpoint =>
+                Uri.TryCreate(endpoint, UriKind.Absolute, out var uri)
+                && uri.IsLoopback
+                && uri.Port == ownNode?.HttpPort
+            );
 
-    private IRows Connect(string provider, GrainDbProviderOptions options)
+    private GrainDbClient Connect(string provider, GrainDbProviderOptions options)
     {
         var client = options.Client;
         if (client is null && options.ConnectionString is { } text && !_clients.TryGetValue(text, out client))
@@ -89,9 +85,8 @@ internal sealed class Databases(IOptions<ClusterOptions> cluster, IOwnNodeRows? 
             }
         }
 
-        if (client is null)
-            return ownNode
-                ?? throw Wrong(provider, "it has no ConnectionString, and this host has no node (AddGrainDb).");
-        return _rows.TryGetValue(client, out var rows) ? rows : _rows[client] = new(client);
+        return client
+            ?? ownNode?.Client
+            ?? throw Wrong(provider, "it has no ConnectionString, and this host has no node (AddGrainDb).");
     }
 }

@@ -27,7 +27,7 @@ internal sealed partial class GrainDbReminderTable(
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
         await table.StartAsync(cancellationToken);
-        if (table.Database is not IOwnNodeRows)
+        if (!table.IsOnOwnNode)
             await _migration.WaitAsync(cancellationToken);
     }
 

@@ -8,16 +8,6 @@ internal sealed record RowPage(IReadOnlyList<Row> Rows, string Snapshot)
 {
     /// <summary>Gives the next page; null on the last one.</summary>
     public string? Cursor { get; init; }
-
-    /// <summary>Of a query that counts.</summary>
-    public long Count { get; init; }
-
-    public string? Index { get; init; }
-
-    public long Examined { get; init; }
-
-    /// <summary>Of a query that groups or adds. Each value is JSON.</summary>
-    public IReadOnlyList<(string Value, long Count, decimal Sum, long Skipped)> Groups { get; init; } = [];
 }
 
 /// <param name="Keyspace">The keyspace.</param>
@@ -29,6 +19,6 @@ internal sealed record RowWrite(string Keyspace, string Key, Blob? Value, string
     /// <summary>The row stays as it is, and only its condition counts. Only for a transaction.</summary>
     public bool IsCheck { get; init; }
 
-    /// <summary>After this time the row expires. Only for a transaction.</summary>
+    /// <summary>After this time the row expires.</summary>
     public TimeSpan? TimeToLive { get; init; }
 }

@@ -1,30 +1,41 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Client;
+using GrainDb.Client.Core;
+using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Queries;
 
 namespace GrainDb.Providers.Rows;
 
-/// <summary>A provider's keyspace. The first call creates it if it is missing.</summary>
+/// <summary>
+/// A provider's keyspace. The first call creates it if it is missing. Reads are linearizable. A write whose answer is
+/// lost is repeated, and takes effect once. Every failure is a <see cref="GrainDbStorageException"/>.
+/// </summary>
 internal sealed class RowTable
 {
     /// <summary>How many small rows one transaction writes.</summary>
     public const int BatchRows = 500;
 
-    private const string NoKeyspace = "keyspace_not_found";
+    private const int PageRows = 1000;
 
     public static readonly TimeSpan DefaultRetention = TimeSpan.FromMinutes(10);
 
-    private readonly string _keyspace;
+    private readonly Keyspace<Blob> _rows;
     private readonly Preparation _creation;
 
-    public RowTable(IRows database, string keyspace, string serviceId, Func<TimeSpan> retention)
+    public RowTable(GrainDbClient database, string keyspace, string serviceId, Func<TimeSpan> retention)
     {
-        (Database, _keyspace, Root) = (database, keyspace, $"{RowKey.Part(serviceId)}/");
+        Database = database;
+        _rows = database.Keyspace(keyspace);
+        Root = $"{RowKey.Part(serviceId)}/";
         _creation = new(() => CreateIfMissingAsync(retention()));
     }
 
-    public IRows Database { get; }
+    public GrainDbClient Database { get; }
 
-    public string Keyspace => _keyspace;
+    /// <summary>Whether the database is the node in this silo, which answers only once the silo is active.</summary>
+    public bool IsOnOwnNode => Database.Backend.IsOwnNode;
+
+    public string Keyspace => _rows.Name;
 
     /// <summary>The beginning of all keys of this application.</summary>
     public string Root { get; }
@@ -33,33 +44,36 @@ internal sealed class RowTable
     /// Lets a silo's start fail if the database cannot be used. The silo's own node does not answer yet.
     /// </summary>
     public Task StartAsync(CancellationToken cancellationToken) =>
-        Database is IOwnNodeRows ? Task.CompletedTask : PrepareAsync(cancellationToken);
+        IsOnOwnNode ? Task.CompletedTask : PrepareAsync(cancellationToken);
 
     public Task PrepareAsync(CancellationToken cancellationToken) => _creation.WaitAsync(cancellationToken);
 
-    public RowWrite Put(string key, Blob value, string? expected = null) => new(_keyspace, key, value, expected);
+    public RowWrite Put(string key, Blob value, string? expected = null) => new(Keyspace, key, value, expected);
 
-    public RowWrite Delete(string key, string? expected = null) => new(_keyspace, key, default(Blob?), expected);
+    public RowWrite Delete(string key, string? expected = null) => new(Keyspace, key, default(Blob?), expected);
 
     public RowWrite Check(string key, string expected) => Delete(key, expected) with { IsCheck = true };
 
     public ValueTask<Row?> GetAsync(string key, CancellationToken cancellationToken) =>
         GetAsync(key, asOf: null, cancellationToken);
 
+    /// <summary>Reads a row now, or at the version <paramref name="asOf"/>.</summary>
     public async ValueTask<Row?> GetAsync(string key, string? asOf, CancellationToken cancellationToken)
     {
+        // Not through CallAsync, whose closure would cost much of a read on the silo's own node.
         await PrepareAsync(cancellationToken);
         try
         {
-            return await Database.GetAsync(_keyspace, key, asOf, cancellationToken);
+            var (row, _) = await Database.Backend.Keys.GetAsync(_rows.View, key, asOf, cancellationToken);
+            return row is { } found ? new(key, found.Value, found.Version) : null;
         }
-        catch (GrainDbStorageException exception) when (exception.Code == NoKeyspace)
+        catch (GrainDbException exception)
         {
-            throw Vanished(exception);
+            throw Translate(exception);
         }
     }
 
-    /// <inheritdoc cref="IRows.GetManyAsync"/>
+    /// <summary>Reads those of at most 1 000 rows that exist.</summary>
     public async Task<Dictionary<string, Row>> GetManyAsync(
         IReadOnlyList<string> keys,
         CancellationToken cancellationToken
@@ -69,34 +83,15 @@ internal sealed class RowTable
             return await GetAsync(only, cancellationToken) is { } row
                 ? new(StringComparer.Ordinal) { [only] = row }
                 : [];
-        await PrepareAsync(cancellationToken);
-        return (await Database.GetManyAsync(_keyspace, keys, cancellationToken)).ToDictionary(
-            row => row.Key,
-            StringComparer.Ordinal
-        );
+        var found = await CallAsync(() => _rows.GetManyAsync([.. keys], cancellationToken), cancellationToken);
+        return found.OfType<Entry<Blob>>().Select(ToRow).ToDictionary(row => row.Key, StringComparer.Ordinal);
     }
 
     /// <summary>
     /// Commits all writes or none. Returns null if a condition failed, and else the version of the puts.
     /// </summary>
-    public async Task<string?> CommitAsync(IReadOnlyList<RowWrite> writes, CancellationToken cancellationToken)
-    {
-        await PrepareAsync(cancellationToken);
-        if (!writes.All(write => RowVersion.CanMatch(write.Expected)))
-            return null;
-        try
-        {
-            return await (
-                writes is [{ IsCheck: false } only]
-                    ? Database.WriteAsync(only, cancellationToken)
-                    : Database.TransactAsync(writes, cancellationToken)
-            );
-        }
-        catch (GrainDbStorageException exception) when (exception.Code == NoKeyspace)
-        {
-            throw Vanished(exception);
-        }
-    }
+    public Task<string?> CommitAsync(IReadOnlyList<RowWrite> writes, CancellationToken cancellationToken) =>
+        CallAsync(() => SendAsync(writes, cancellationToken), cancellationToken);
 
     public ValueTask<List<Row>> ListAsync(string prefix, CancellationToken cancellationToken) =>
         ListAsync(prefix, RowKey.EndOf(prefix), cancellationToken);
@@ -104,46 +99,68 @@ internal sealed class RowTable
     public ValueTask<List<Row>> ListAsync(string start, string end, CancellationToken cancellationToken) =>
         ScanAsync(start, end, cancellationToken).SelectMany(page => page.Rows).ToListAsync(cancellationToken);
 
-    public IAsyncEnumerable<RowPage> ScanAsync(string start, string end, CancellationToken cancellationToken) =>
-        PreparedAsync(Database.ScanAsync(_keyspace, start, end, cancellationToken), cancellationToken);
-
-    public IAsyncEnumerable<(string Version, Blob? Value)> HistoryAsync(
-        string key,
-        CancellationToken cancellationToken
-    ) => PreparedAsync(Database.HistoryAsync(_keyspace, key, cancellationToken), cancellationToken);
+    /// <summary>
+    /// Reads the keys from a start to before an end. There is at least one page, and all show one snapshot.
+    /// </summary>
+    public async IAsyncEnumerable<RowPage> ScanAsync(
+        string start,
+        string end,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        string? cursor = null;
+        do
+        {
+            var page = await ScanPageAsync(KeyRange.Between(start, end), PageRows, cursor, cancellationToken);
+            yield return page;
+            cursor = page.Cursor;
+        } while (cursor is not null);
+    }
 
     public async Task<RowPage> ScanPageAsync(
-        string prefix,
+        KeyRange range,
         int limit,
         string? cursor,
-        bool leavesSnapshot,
         CancellationToken cancellationToken
     )
     {
-        await PrepareAsync(cancellationToken);
-        return await Database.ScanPageAsync(_keyspace, prefix, limit, cursor, leavesSnapshot, cancellationToken);
+        var page = await CallAsync(
+            () => _rows.ScanPageAsync(range, limit, cursor, cancellationToken),
+            cancellationToken
+        );
+        return new([.. page.Items.Select(ToRow)], page.ReadTimestamp) { Cursor = page.Cursor };
     }
 
-    public async Task<RowPage> QueryAsync(string prefix, byte[] query, CancellationToken cancellationToken)
-    {
-        await PrepareAsync(cancellationToken);
-        return await Database.QueryAsync(_keyspace, prefix, query, cancellationToken);
-    }
+    /// <summary>The newest first. A deletion has no value.</summary>
+    public IAsyncEnumerable<(string Version, Blob? Value)> HistoryAsync(
+        string key,
+        CancellationToken cancellationToken
+    ) =>
+        EachAsync(_rows.HistoryAsync(key, cancellationToken), cancellationToken)
+            .Select(each => (each.Version, each.IsDeleted ? default(Blob?) : each.Value));
 
-    public async Task BuildIndexAsync(string name, byte[] definition, CancellationToken cancellationToken)
-    {
-        await PrepareAsync(cancellationToken);
-        await Database.BuildIndexAsync(_keyspace, name, definition, cancellationToken);
-    }
-
-    public async Task DeleteIndexAsync(string name, CancellationToken cancellationToken)
-    {
-        await PrepareAsync(cancellationToken);
-        await Database.DeleteIndexAsync(_keyspace, name, cancellationToken);
-    }
-
+    /// <summary>The puts after a snapshot, in the order of their versions, without end.</summary>
     public IAsyncEnumerable<Row> WatchAsync(string prefix, string snapshot, CancellationToken cancellationToken) =>
-        Database.WatchAsync(_keyspace, prefix, snapshot, cancellationToken);
+        EachAsync(_rows.WatchAsync(prefix, snapshot, cancellationToken), cancellationToken)
+            .Where(change => !change.IsDeleted)
+            .Select(change => new Row(change.Key.ToString(), change.Value, change.Version));
+
+    /// <summary>Reads a page of a query, given as the JSON of the HTTP API. Its prefix tells whom to ask.</summary>
+    public async Task<FoundPage<Row>> QueryAsync(string prefix, byte[] query, CancellationToken cancellationToken)
+    {
+        var page = await CallAsync(
+            () => Database.Backend.Keys.QueryAsync(_rows.View, query, prefix, cancellationToken),
+            cancellationToken
+        );
+        return page.With(page.Items.Select(row => new Row(row.Key.ToString(), row.Value, row.Version)));
+    }
+
+    /// <summary>Creates an index unless it exists, and waits until it is ready.</summary>
+    public Task BuildIndexAsync(string name, byte[] definition, CancellationToken cancellationToken) =>
+        ChangeAsync(() => _rows.BuildIndexAsync(name, definition, report: null, cancellationToken), cancellationToken);
+
+    public Task DeleteIndexAsync(string name, CancellationToken cancellationToken) =>
+        ChangeAsync(() => _rows.DeleteIndexAsync(name, cancellationToken), cancellationToken);
 
     /// <summary>Deletes rows in their order. The whole is not atomic.</summary>
     public async Task DeleteAsync(IEnumerable<string> keys, CancellationToken cancellationToken)
@@ -152,34 +169,79 @@ internal sealed class RowTable
             await CommitAsync(Array.ConvertAll(some, key => Delete(key)), cancellationToken);
     }
 
-    private async IAsyncEnumerable<T> PreparedAsync<T>(
+    private static Row ToRow(Entry<Blob> entry) => new(entry.Key.ToString(), entry.Value, entry.Version);
+
+    private static KeyChange ToChange(RowWrite write) =>
+        new(new(write.Keyspace, write.Key), write.Value, write.TimeToLive);
+
+    private static KeyCondition ToCondition(RowWrite write) =>
+        write.Expected == RowVersion.Absent ? new(Exists: false) : new(write.Expected);
+
+    /// <summary>
+    /// The provider does not create a keyspace again that is gone: grains would take their lost states for new ones.
+    /// </summary>
+    private static GrainDbStorageException Translate(GrainDbException exception) =>
+        exception.Code == Failure.KeyspaceNotFound
+            ? GrainDbStorageException
+                .Of(exception)
+                .About(
+                    "A keyspace that this host has used is gone. Restore the database, or restart all silos to begin anew"
+                )
+            : GrainDbStorageException.Of(exception);
+
+    private async Task<string?> SendAsync(IReadOnlyList<RowWrite> writes, CancellationToken cancellationToken)
+    {
+        if (!writes.All(write => RowVersion.CanMatch(write.Expected)))
+            return null;
+        var backend = Database.Backend;
+
+        // A single write is cheaper than a transaction. Over HTTP a deletion cannot demand that its row is absent.
+        if (writes is [{ IsCheck: false } only and not { Value: null, Expected: RowVersion.Absent }])
+            return (
+                await backend.Keys.WriteAsync(ToChange(only), ToCondition(only), session: null, cancellationToken)
+            ).Version;
+
+        var checks = writes.Where(write => write.Expected is not null);
+        var plan = new TransactionPlan(
+            [.. checks.Select(write => (new QualifiedKey(write.Keyspace, write.Key), ToCondition(write)))],
+            Reads: [],
+            [.. writes.Where(write => !write.IsCheck).Select(ToChange)]
+        );
+        return (await backend.Transactions.TransactAsync(plan, cancellationToken)).Version;
+    }
+
+    private async Task<T> CallAsync<T>(Func<Task<T>> call, CancellationToken cancellationToken)
+    {
+        await PrepareAsync(cancellationToken);
+        try
+        {
+            return await call();
+        }
+        catch (GrainDbException exception)
+        {
+            throw Translate(exception);
+        }
+    }
+
+    private Task<bool> ChangeAsync(Func<Task> change, CancellationToken cancellationToken) =>
+        CallAsync(
+            async () =>
+            {
+                await change();
+                return true;
+            },
+            cancellationToken
+        );
+
+    private async IAsyncEnumerable<T> EachAsync<T>(
         IAsyncEnumerable<T> source,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        await PrepareAsync(cancellationToken);
         await using var items = source.GetAsyncEnumerator(cancellationToken);
-        while (await MoveNextAsync())
+        while (await CallAsync(() => items.MoveNextAsync().AsTask(), cancellationToken))
             yield return items.Current;
-
-        async ValueTask<bool> MoveNextAsync()
-        {
-            try
-            {
-                return await items.MoveNextAsync();
-            }
-            catch (GrainDbStorageException exception) when (exception.Code == NoKeyspace)
-            {
-                throw Vanished(exception);
-            }
-        }
     }
-
-    /// <summary>The provider does not create it again: grains would take their lost states for new ones.</summary>
-    private static GrainDbStorageException Vanished(GrainDbStorageException exception) =>
-        exception.About(
-            "A keyspace that this host has used is gone. Restore the database, or restart all silos to begin anew"
-        );
 
     /// <summary>
     /// Reads first, because the API key of a writer may not create keyspaces. Only a strong keyspace has a history.
@@ -188,26 +250,30 @@ internal sealed class RowTable
     {
         try
         {
-            await Database.HistoryAsync(_keyspace, Root, CancellationToken.None).AnyAsync();
+            await _rows.HistoryAsync(Root).AnyAsync();
             return;
         }
-        catch (GrainDbStorageException exception)
+        catch (GrainDbException exception)
         {
-            if (exception.Code != NoKeyspace)
-                throw exception.About($"Cannot read the keys below '{Root}' in the strong keyspace '{_keyspace}'");
+            if (exception.Code != Failure.KeyspaceNotFound)
+                throw GrainDbStorageException
+                    .Of(exception)
+                    .About($"Cannot read the keys below '{Root}' in the strong keyspace '{Keyspace}'");
         }
 
         try
         {
-            await Database.CreateKeyspaceAsync(_keyspace, retention, CancellationToken.None);
+            await Database.CreateKeyspaceWithRetentionAsync(Keyspace, retention);
         }
-        catch (GrainDbStorageException exception)
+        catch (GrainDbException exception)
         {
-            throw exception.About(
-                exception.Code == "forbidden"
-                    ? $"An operator must create the strong keyspace '{_keyspace}'"
-                    : $"Cannot create the keyspace '{_keyspace}'"
-            );
+            throw GrainDbStorageException
+                .Of(exception)
+                .About(
+                    exception.Code == Failure.Forbidden
+                        ? $"An operator must create the strong keyspace '{Keyspace}'"
+                        : $"Cannot create the keyspace '{Keyspace}'"
+                );
         }
     }
 }

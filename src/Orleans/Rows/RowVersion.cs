@@ -1,4 +1,5 @@
 using System.Globalization;
+using GrainDb.Client.Core;
 
 namespace GrainDb.Providers.Rows;
 
@@ -9,7 +10,6 @@ internal static class RowVersion
     public const string Absent = "absent";
 
     private const int Digits = 16;
-    private const int CounterBits = 16;
 
     /// <summary>An ETag can be any text, for example that of another provider.</summary>
     public static bool CanMatch(string? expected) =>
@@ -20,12 +20,7 @@ internal static class RowVersion
             && number > 0
         );
 
-    public static long ToNumber(string version) => Convert.ToInt64(version, 16);
-
-    public static DateTimeOffset ToTime(string version) => ToTime(ToNumber(version));
-
-    public static DateTimeOffset ToTime(long version) =>
-        DateTimeOffset.FromUnixTimeMilliseconds(version >> CounterBits);
+    public static DateTimeOffset ToTime(string version) => Versions.ToTime(Versions.ToNumber(version));
 
     /// <summary>The last version of a millisecond, so that a read at the time of a write sees that write.</summary>
     public static string LastAt(DateTimeOffset time) => $"{Math.Max(0, time.ToUnixTimeMilliseconds()):x12}ffff";

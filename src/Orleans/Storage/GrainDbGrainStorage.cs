@@ -1,3 +1,4 @@
+using GrainDb.Client;
 using GrainDb.Client.Core.Unique;
 using GrainDb.Providers.Rows;
 using Microsoft.Extensions.DependencyInjection;
@@ -23,7 +24,7 @@ internal sealed partial class GrainDbGrainStorage(
         services.GetRequiredService<ILogger<GrainDbGrainStorage>>()
     );
 
-    public IRows Database => states.Table.Database;
+    public GrainDbClient Database => states.Table.Database;
 
     public StateFormat Format => states;
 

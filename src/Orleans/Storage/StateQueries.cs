@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Linq.Expressions;
 using System.Security.Cryptography;
 using System.Text;
+using GrainDb.Client;
 using GrainDb.Client.Core.Queries;
 using GrainDb.Providers.Rows;
 using Microsoft.Extensions.DependencyInjection;
@@ -131,31 +132,21 @@ internal sealed class StateQueries(
     )
     {
         var prefix = Encoding.UTF8.GetString(text.Prefix.Span);
-        var page = await (
-            states.IsJson
-                ? states.Table.QueryAsync(prefix, text.ToBody(), cancellationToken)
-                : states.Table.ScanPageAsync(
-                    prefix,
-                    text.Limit!.Value,
-                    text.Cursor,
-                    text.LeavesSnapshot,
-                    cancellationToken
-                )
-        );
-        var rows = page
-            .Rows.Where(row => row.Key.AsSpan(prefix.Length).EndsWith(text.Suffix) && StateFormat.IsState(row.Value))
-            .ToList();
-        return new(
-            text.CountOnly ? [] : rows.ConvertAll(convert),
-            states.IsJson ? page.Count : rows.Count,
-            page.Cursor,
-            page.Snapshot
-        )
+        if (states.IsJson)
         {
-            Index = page.Index,
-            Examined = states.IsJson ? page.Examined : rows.Count,
-            Groups = [.. page.Groups.Select(each => new FoundGroup(each.Value, each.Count, each.Sum, each.Skipped))],
+            var found = await states.Table.QueryAsync(prefix, text.ToBody(), cancellationToken);
+            return found.With(found.Items.Where(IsMatch).Select(row => convert(row)));
+        }
+
+        var range = text.LeavesSnapshot ? KeyRange.Prefix(prefix).WithoutSnapshot() : KeyRange.Prefix(prefix);
+        var page = await states.Table.ScanPageAsync(range, text.Limit!.Value, text.Cursor, cancellationToken);
+        var rows = page.Rows.Where(IsMatch).ToList();
+        return new(text.CountOnly ? [] : rows.ConvertAll(convert), rows.Count, page.Cursor, page.Snapshot)
+        {
+            Examined = rows.Count,
         };
+
+        bool IsMatch(Row row) => row.Key.AsSpan(prefix.Length).EndsWith(text.Suffix) && StateFormat.IsState(row.Value);
     }
 
     /// <summary>

@@ -25,7 +25,7 @@ internal sealed class PreparedNode
     /// <summary>Whether the application has called <see cref="GrainDbSilo.AddGrainDb"/>.</summary>
     public bool IsConfigured { get; private set; }
 
-    /// <summary>Adds a node and its <see cref="LocalDatabase"/>.</summary>
+    /// <summary>Adds a node and its client.</summary>
     public static void AddTo(ISiloBuilder silo, NodeOptions node, StorageOptions storage)
     {
         var prepared = new PreparedNode(node, storage);

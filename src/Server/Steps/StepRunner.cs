@@ -1,10 +1,10 @@
 using System.Text.Json;
+using GrainDb.Client;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Participants;
-using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Transactions;
+using GrainDb.Server.Backend;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -16,11 +16,14 @@ namespace GrainDb.Server.Steps;
 /// </summary>
 internal sealed class StepRunner(
     IServiceProvider services,
+    GrainDbClient db,
     CallRecords records,
     TransactionRecords inTransaction,
     ILogger<StepRunner> logger
 )
 {
+    private static readonly NodeCall RecordsCall = new("step records") { IsObserved = false };
+
     /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
     public async Task<SagaCallResult> RunAsync(RegisteredStep step, SagaCall call, CancellationToken cancellationToken)
     {
@@ -46,11 +49,10 @@ internal sealed class StepRunner(
         {
             return new SagaCallResult(SagaCallStatus.Bug, default, broken.Message);
         }
-        catch (GrainDbException exception) when (step.IsTransactional && IsPassing(exception.Failure))
+        catch (GrainDbException exception) when (step.IsTransactional && IsPassing(exception))
         {
-            var status =
-                exception.Failure.Outcome == Outcome.NotApplied ? SagaCallStatus.Transient : SagaCallStatus.Unknown;
-            return new SagaCallResult(status, default, exception.Failure.Detail);
+            var status = exception.Outcome == Outcome.NotApplied ? SagaCallStatus.Transient : SagaCallStatus.Unknown;
+            return new SagaCallResult(status, default, exception.Detail);
         }
         catch (Exception exception)
             when (exception is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
@@ -66,8 +68,8 @@ internal sealed class StepRunner(
     }
 
     /// <summary>Whether the database failed, and not the step.</summary>
-    private static bool IsPassing(Failure failure) =>
-        failure.Retryable || failure.Outcome != Outcome.NotApplied || failure.Code == ErrorCode.RegionUnreachable;
+    private static bool IsPassing(GrainDbException exception) =>
+        exception.Failure.IsTemporary || exception.Outcome != Outcome.NotApplied;
 
     private async Task<SagaCallResult> CallAsync(RegisteredStep step, SagaCall call, StepContext context)
     {
@@ -87,13 +89,15 @@ internal sealed class StepRunner(
     private Task<SagaCallResult> TransactAsync(RegisteredStep step, SagaCall call, StepContext context)
     {
         var keys = records.KeysOf(call);
-
-        // Not by the constructor: the database needs the node's start, which needs all services of sagas.
-        var db = services.GetRequiredService<LocalDatabase>();
         return db.TransactAsync(
             async txn =>
             {
-                var rows = await inTransaction.ReadAsync(txn.Id, keys, call.Timeout, context.CancellationToken);
+                var open = (NodeTransaction)txn.Open;
+                var rows = await open.CallAsync(
+                    RecordsCall,
+                    async (id, _, token) => await inTransaction.ReadAsync(id, keys, call.Timeout, token),
+                    context.CancellationToken
+                );
                 var decision = ByRecords(keys, rows, call);
                 if (decision is null)
                 {
@@ -109,10 +113,17 @@ internal sealed class StepRunner(
                     decision = EffectDecision.ByPlan(keys, call, new EffectPlan.Carry([], [], output));
                 }
 
-                await inTransaction.WriteAsync(txn.Id, decision.Writes, call.Timeout, context.CancellationToken);
-                return decision.Answer;
+                return await open.CallAsync(
+                    RecordsCall,
+                    async (id, _, token) =>
+                    {
+                        await inTransaction.WriteAsync(id, decision.Writes, call.Timeout, token);
+                        return decision.Answer;
+                    },
+                    context.CancellationToken
+                );
             },
-            IsolationLevel.Serializable,
+            new() { Isolation = Isolation.Serializable, RetryFor = db.Backend.Timeout },
             context.CancellationToken
         );
     }

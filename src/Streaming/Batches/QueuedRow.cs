@@ -1,3 +1,4 @@
+using GrainDb.Client.Core;
 using GrainDb.Providers.Rows;
 using Orleans.Providers.Streams.Common;
 
@@ -8,7 +9,7 @@ internal sealed class QueuedRow(Row row, StreamId stream, int events)
 {
     public string Key { get; } = row.Key;
 
-    public long Version { get; } = RowVersion.ToNumber(row.Version);
+    public long Version { get; } = Versions.ToNumber(row.Version);
 
     public int Bytes { get; } = row.Value.Bytes.Length;
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using GrainDb.Client.Core;
 using GrainDb.Providers.Batches;
 using GrainDb.Providers.Rows;
 using GrainDb.Providers.Subscribers;
@@ -90,7 +91,7 @@ internal sealed class HeldQueue
         var oldest = parked.Select(backlog => (long?)backlog.ParkedVersion).Append(_reader.OldestVersion).Min();
         return (
             _reader.Count + parked.Sum(backlog => backlog.ParkedEnd - backlog.Start),
-            oldest is { } version ? RowVersion.ToTime(version) : null
+            oldest is { } version ? Versions.ToTime(version) : null
         );
     }
 

@@ -108,7 +108,7 @@ internal sealed class QueueAdapter(string name, StreamRows? rows, IServiceProvid
     private async Task StoreClassesAsync(ProviderParts parts)
     {
         var ended = _hostEnded.Token;
-        if (Rows.Table.Database is not IOwnNodeRows)
+        if (!Rows.Table.IsOnOwnNode)
             await parts.Classes.StoreAsync(ended);
         Task.Run(StoreLaterAsync, ended).Ignore();
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using System.Threading.Channels;
 using GrainDb.Client.Http;
-using GrainDb.Client.Leasing;
+using GrainDb.Client.Remote;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;
@@ -76,8 +76,8 @@ public sealed class CallQueuesTests : IDisposable
         Func<Call>[] calls =
         [
             () => Call.Write(HttpMethod.Post, "/v1/txn/a/commit", isInTransaction: true),
-            () => HttpLeaseCalls.Renew("a"),
-            () => HttpLeaseCalls.End("a"),
+            () => HttpLeases.Renew("a"),
+            () => HttpLeases.End("a"),
             () => SagaCalls.Wait("a", TimeSpan.FromSeconds(10)),
         ];
 

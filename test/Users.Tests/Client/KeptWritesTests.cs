@@ -80,7 +80,7 @@ public sealed class KeptWritesTests : IDisposable
             _client.TransactAsync(
                 async txn =>
                 {
-                    await txn.PutAsync(_keys, _key, new byte[KeptWrites.MaxBytes], null, Ending);
+                    await txn.PutAsync(_keys, _key, new byte[BufferedWrites.MaxBytes], null, Ending);
                     await txn.PutAsync(_client.Keyspace(keyspace), "k", "v", null, Ending);
                     if (readsIt)
                         await Assert.ThrowsAsync<GrainDbException>(() =>

@@ -172,7 +172,7 @@ public sealed class LeaseKeeperTests
         }
     }
 
-    private sealed class Script : ILeaseCalls
+    private sealed class Script : ILeaseBackend
     {
         private readonly Channel<TaskCompletionSource<Renewal>> _renewals = Channel.CreateUnbounded<
             TaskCompletionSource<Renewal>

@@ -3,7 +3,7 @@ using System.Net;
 using System.Text;
 using GrainDb.Client.Core.Leasing;
 using GrainDb.Client.Http;
-using GrainDb.Client.Leasing;
+using GrainDb.Client.Remote;
 
 namespace GrainDb.Client.Tests;
 
@@ -69,7 +69,7 @@ public sealed class LockTests(ClusterFixture fixture)
     {
         await using var lease = await _db.GrantLeaseAsync(Ttl, Ending);
         using var transport = Connect(new Wire());
-        var calls = new HttpLeaseCalls(transport);
+        var calls = new HttpLeases(transport);
         Assert.Equal(Renewal.Renewed, await calls.TryRenewAsync(lease.Id, Ttl, Ending));
 
         await calls.EndAsync(lease.Id, Ending);
@@ -84,7 +84,7 @@ public sealed class LockTests(ClusterFixture fixture)
     {
         var wire = new Wire { HidesLockKeys = isUnread };
         using var transport = Connect(wire);
-        var (calls, key) = (new HttpLeaseCalls(transport), new Key($"renewed/{isUnread} &+ä"));
+        var (calls, key) = (new HttpLeases(transport), new Key($"renewed/{isUnread} &+ä"));
         var id = await calls.GrantAsync(Ttl, new("default", key.Bytes), Ending);
         var token = LockHandle.TokenOf(await _keys.WithLease(id).PutAsync(key, "me", cancellationToken: Ending));
 

@@ -14,8 +14,8 @@ namespace GrainDb.Client.Core.Leasing;
 /// </remarks>
 internal sealed class LeaseKeeper : IAsyncDisposable
 {
-    private readonly ILeaseCalls _calls;
-    private readonly LockKey? _lock;
+    private readonly ILeaseBackend _calls;
+    private readonly QualifiedKey? _lock;
     private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenSource _disposed = new();
     private readonly Lazy<Task> _ending;
@@ -30,7 +30,7 @@ internal sealed class LeaseKeeper : IAsyncDisposable
     /// <summary>The version of the lock's key; zero until the lock is taken.</summary>
     private long _token;
 
-    private LeaseKeeper(ILeaseCalls calls, string id, TimeSpan ttl, LockKey? key, long sentAt)
+    private LeaseKeeper(ILeaseBackend calls, string id, TimeSpan ttl, QualifiedKey? key, long sentAt)
     {
         (_calls, Id, Ttl, _lock, _sentAt) = (calls, id, ttl, key, sentAt);
         _ending = new(EndAsync);
@@ -71,9 +71,9 @@ internal sealed class LeaseKeeper : IAsyncDisposable
 
     /// <summary>Grants a lease. The key is that of the lock which it is for, or null.</summary>
     public static async Task<LeaseKeeper> GrantAsync(
-        ILeaseCalls calls,
+        ILeaseBackend calls,
         TimeSpan ttl,
-        LockKey? key,
+        QualifiedKey? key,
         CancellationToken cancellationToken
     )
     {
@@ -148,8 +148,8 @@ internal sealed class LeaseKeeper : IAsyncDisposable
 
     /// <summary>After a loss the key no longer matters, and must not delay the renewals.</summary>
     private Task<Renewal> TryRenewAsync(CancellationToken cancellationToken) =>
-        _lock is not null && Volatile.Read(ref _token) is not 0 and var token && !_lost.IsCancellationRequested
-            ? _calls.TryRenewLockAsync(Id, _lock, token, AttemptLimit(Ttl), cancellationToken)
+        _lock is { } key && Volatile.Read(ref _token) is not 0 and var token && !_lost.IsCancellationRequested
+            ? _calls.TryRenewLockAsync(Id, key, token, AttemptLimit(Ttl), cancellationToken)
             : _calls.TryRenewAsync(Id, AttemptLimit(Ttl), cancellationToken);
 
     private async Task EndAsync()

@@ -12,8 +12,8 @@ internal sealed record HeldLock(LeaseKeeper Lease, long Token);
 /// <param name="tryAdd">Creates the key with a lease's id, and returns its version; null if it exists.</param>
 /// <param name="waitUntilFree">Returns when the key does not exist.</param>
 internal sealed class LockContender(
-    ILeaseCalls calls,
-    LockKey key,
+    ILeaseBackend calls,
+    QualifiedKey key,
     TimeSpan? ttl,
     Func<string, CancellationToken, Task<long?>> tryAdd,
     Func<CancellationToken, Task> waitUntilFree

@@ -6,7 +6,7 @@ namespace GrainDb.Client.Core.Queries;
 
 /// <summary>
 /// How the client's <c>Key</c> is stored: as an object with its bytes in base64, and with <c>KeyTextConverter</c> also
-/// as text. A silo does not have these two types, so trial reads and writes tell.
+/// as text. The converters of a serializer decide that, so trial reads and writes tell.
 /// </summary>
 internal sealed class KeyForms
 {

@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 namespace GrainDb.Client.Core.Queries;
 
 /// <summary>
-/// A query and the reading of its pages, for the client, the silo, grain states and the command line.
+/// A query and the reading of its pages, for keyspaces, grain states and the command line.
 /// </summary>
 /// <param name="text">What it asks.</param>
 /// <param name="shape">Of the values; null if they are not typed JSON.</param>
@@ -89,7 +89,7 @@ internal sealed class QueryRun<TItem>(
         };
     }
 
-    /// <summary>Programs that called the operator of async LINQ now bind to this, so that operator counts.</summary>
+    /// <summary>It hides the operator of async LINQ, and so behaves as that does.</summary>
     public IAsyncEnumerable<TItem> Take(int count) => ReadFirstAsync(count).Take(count);
 
     /// <summary>
@@ -326,6 +326,16 @@ internal sealed record FoundPage<TItem>(IReadOnlyList<TItem> Items, long Count, 
 
     /// <summary>A sum without groups is in the group of null.</summary>
     public IReadOnlyList<FoundGroup> Groups { get; init; } = [];
+
+    /// <summary>The same page with its items in another form.</summary>
+    public FoundPage<TOther> With<TOther>(IEnumerable<TOther> items) =>
+        new([.. items], Count, Cursor, ReadTimestamp)
+        {
+            Index = Index,
+            Examined = Examined,
+            PassedOver = PassedOver,
+            Groups = Groups,
+        };
 }
 
 /// <summary>The matches with one value, which is JSON.</summary>

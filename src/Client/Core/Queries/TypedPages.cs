@@ -6,8 +6,8 @@ namespace GrainDb.Client.Core.Queries;
 /// <summary>
 /// Completes the condition of a typed query when a page is read. It adds the <see cref="ClockReadings"/>, and leaves
 /// out the values that a read refuses for not being objects.
-/// Release 0.5.0 did neither, and a cursor is valid only with the condition of its first page. So the cursors of a
-/// completed condition have a mark, and a cursor without it continues with the condition as that release wrote it.
+/// The cursors of a completed condition have a mark. Clients of 0.7.0 continue a cursor without it with the condition as
+/// it was written, and the database would refuse that.
 /// </summary>
 internal static class TypedPages
 {
@@ -33,7 +33,7 @@ internal static class TypedPages
         if (shape is null)
             return await read(text, cancellationToken);
         var plain = Parse(text.Where) is { } where ? ChangeMarked(where, test => test).ToJsonString() : null;
-        var whole = text.Cursor is [not Completed, ..] ? plain : Complete(text.Where, shape);
+        var whole = Complete(text.Where, shape);
         if (whole == plain)
             return await read(text with { Where = plain }, cancellationToken);
         var cursor = text.Cursor is [Completed, .. var rest] ? rest : text.Cursor;

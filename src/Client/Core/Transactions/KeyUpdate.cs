@@ -37,7 +37,7 @@ internal sealed class KeyUpdate(
 
     private TimeSpan Left => timeout - time.GetElapsedTime(_began);
 
-    /// <summary>Only a key with an expiry needs <paramref name="keep"/>, which nodes before 0.3.0 refuse.</summary>
+    /// <summary>The <c>ttl</c> of a round's put. Only a key with an expiry needs <paramref name="keep"/>.</summary>
     public static TimeSpan? LifetimeOf(bool exists, DateTimeOffset? expiresAt, TimeSpan? ttl, TimeSpan keep) =>
         !exists ? ttl
         : expiresAt is null ? null

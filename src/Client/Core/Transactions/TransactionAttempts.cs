@@ -67,7 +67,7 @@ internal sealed class TransactionAttempts<TKey>(
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
 
     /// <summary>Call it when the begin of an attempt is answered.</summary>
-    /// <param name="couldQueue">False if the database takes no claims, or the claim could not be sent.</param>
+    /// <param name="couldQueue">False if the claim could not be sent.</param>
     public void NoteBegin(bool couldQueue) => _begun = (time.GetTimestamp(), couldQueue);
 
     public void Note(TKey key, bool isWritten)

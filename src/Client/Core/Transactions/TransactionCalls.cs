@@ -7,9 +7,8 @@ namespace GrainDb.Client.Core.Transactions;
 /// in the order in which they were made, and calls of different keys at the same time. The commit waits for all of
 /// them, and does not happen after a failed write. Thread-safe.
 /// </summary>
-/// <param name="ended">Makes the exception for a call that comes too late, from its detail.</param>
 #pragma warning disable CA1001 // A semaphore needs no disposal unless somebody asks for its wait handle.
-internal sealed class TransactionCalls(Func<string, Exception> ended)
+internal sealed class TransactionCalls
 #pragma warning restore CA1001
 {
     /// <summary>Further calls wait, so that a loop without <c>await</c> opens no connection for each key.</summary>
@@ -134,7 +133,11 @@ internal sealed class TransactionCalls(Func<string, Exception> ended)
             {
                 _failure?.Throw();
                 if (_hasEnded)
-                    throw ended("The transaction has ended. Make all its calls before its delegate returns.");
+                    throw new GrainDbException(
+                        Failure.TransactionExpired,
+                        Outcome.NotApplied,
+                        "The transaction has ended. Make all its calls before its delegate returns."
+                    );
             }
 
             return await call();

@@ -3,7 +3,7 @@ using GrainDb.Client.Core.Transactions;
 namespace GrainDb.Client.Core.Unique;
 
 /// <summary>
-/// What one call under a unique rule needs of the database: over HTTP, in a silo, or as a provider's rows. It has the
+/// What one call under a unique rule needs of the database: as keys of a client, or as a provider's rows. It has the
 /// cancellation token of that call, and its failures are the exceptions of that caller.
 /// </summary>
 internal interface IUniqueStore
@@ -25,6 +25,6 @@ internal interface IUniqueStore
     /// <summary>A failure of the database without any effect.</summary>
     Exception Refusal(string code, string detail, RawKey key);
 
-    /// <summary>The caller's class named <c>DuplicateValueException</c>.</summary>
+    /// <summary>The caller's exception for a value that another key has.</summary>
     Exception Duplicate(UniqueValue refused, RawKey owner, string message);
 }

@@ -47,17 +47,6 @@ internal static class ValueJson
     public static NotSupportedException CannotRead(string key, Type type, NotSupportedException refusal) =>
         new($"The value of {key} cannot be read as {NameOf(type)}: {refusal.Message}", refusal);
 
-    /// <summary>The message for a stored value that does not fit the type of its keyspace.</summary>
-    public static string HasOtherType(string key, Type type, JsonException cause) =>
-        $"The value of {key} has another type than {NameOf(type)}: {cause.Message}";
-
-    /// <summary>The exception of released methods for such a value. Programs catch it by its type.</summary>
-    public static JsonException AsReleased(FormatException exception)
-    {
-        var cause = (JsonException)exception.InnerException!;
-        return new(exception.Message, cause.Path, cause.LineNumber, cause.BytePositionInLine, cause);
-    }
-
     /// <summary>The name of a type for a message, such as <c>List&lt;Order&gt;</c>.</summary>
     public static string NameOf(Type type) =>
         type.IsConstructedGenericType

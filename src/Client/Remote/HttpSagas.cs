@@ -1,0 +1,44 @@
+using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Http;
+using GrainDb.Client.Wire;
+
+namespace GrainDb.Client.Remote;
+
+/// <summary>Sends the <see cref="SagaCalls"/>, and reads their answers.</summary>
+internal sealed class HttpSagas(Transport transport) : ISagaBackend
+{
+    public async Task DefineAsync(string definition, int version, byte[] json, CancellationToken cancellationToken) =>
+        (await transport.SendAsync(SagaCalls.Define(definition, version, json), cancellationToken)).Require();
+
+    public Task<Saga> StartAsync(string definition, string id, byte[] input, CancellationToken cancellationToken) =>
+        SendAsync(SagaCalls.Start(definition, id, input), cancellationToken);
+
+    public Task<Saga> GetAsync(string id, CancellationToken cancellationToken) =>
+        SendAsync(SagaCalls.Get(id), cancellationToken);
+
+    public Task<Saga> WaitAsync(string id, CancellationToken cancellationToken) =>
+        SendAsync(SagaCalls.Wait(id, transport.Timeout), cancellationToken);
+
+    public async Task<SagaPage> ListAsync(SagaFilter filter, string? cursor, CancellationToken cancellationToken) =>
+        (await transport.SendAsync(SagaCalls.List(filter, cursor), cancellationToken)).Read(WireJson.Default.SagaPage);
+
+    public async Task<SagaHistoryPage> HistoryAsync(string id, int from, CancellationToken cancellationToken)
+    {
+        var answer = await transport.SendAsync(SagaCalls.History(id, from), cancellationToken);
+        return answer.Read(WireJson.Default.SagaHistoryPage);
+    }
+
+    public Task<Saga> ActAsync(string id, SagaAction action, CancellationToken cancellationToken)
+    {
+        var call = action switch
+        {
+            { Target: null } => SagaCalls.Act(id, action.Name, action.Reason),
+            { Name: SagaAction.Signal } => SagaCalls.Signal(id, action.Target, action.Json),
+            _ => SagaCalls.ActOnStep(id, action.Target, action.Name, action.Reason!, action.Json),
+        };
+        return SendAsync(call, cancellationToken);
+    }
+
+    private async Task<Saga> SendAsync(Call call, CancellationToken cancellationToken) =>
+        (await transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.Saga);
+}

@@ -1,0 +1,99 @@
+using GrainDb.Client.Http;
+using GrainDb.Client.Wire;
+
+namespace GrainDb.Client.Remote;
+
+/// <summary>Directs the requests of a transaction to the endpoint that began it, and keeps it alive. Thread-safe.</summary>
+internal sealed class TransactionLink : IDisposable
+{
+    /// <summary>A third of the time after which a node gives up an idle transaction.</summary>
+    public static readonly TimeSpan KeepAliveAfter = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan ReleaseLimit = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private readonly Transport _transport;
+    private readonly Endpoints.Endpoint? _endpoint;
+    private ITimer? _keepAlive;
+    private long _aliveAt;
+    private bool _hasEnded;
+
+    public TransactionLink(
+        Transport transport,
+        OpenTransaction open,
+        Endpoints.Endpoint? endpoint,
+        QualifiedKey[] claimed
+    )
+    {
+        (_transport, Open, _endpoint, ClaimedKeys) = (transport, open, endpoint, claimed);
+        Path = $"/v1/txn/{open.Id}";
+        _aliveAt = transport.Time.GetTimestamp();
+    }
+
+    public OpenTransaction Open { get; }
+
+    public string Path { get; }
+
+    /// <summary>The keys for which it has queued, as <see cref="OpenTransaction.Claimed"/> counts them.</summary>
+    public QualifiedKey[] ClaimedKeys { get; }
+
+    public Call Ask(HttpMethod method, string path, Blob? body = null)
+    {
+        var call = Call.Harmless(method, path, body?.Bytes, body?.MediaType, isInTransaction: true);
+        call.Preferred = _endpoint;
+        return call;
+    }
+
+    /// <summary>Lets a get, the commit or the rollback travel in a bundle.</summary>
+    public Call Share(Call call)
+    {
+        (call.Preferred, call.IsUrgent) = (_endpoint, ClaimedKeys.Length > 0);
+        return call.Shareable();
+    }
+
+    public Task RollBackAsync() => EndAsync("rollback");
+
+    /// <summary>Releases the claim of a transaction without writes, as one whose turn was used.</summary>
+    public Task CommitNothingAsync() => EndAsync("commit");
+
+    /// <summary>Notes a call that needed no request. The node must not take the transaction for idle.</summary>
+    public void NoteUnsentCall()
+    {
+        lock (_lock)
+        {
+            var due = KeepAliveAfter - _transport.Time.GetElapsedTime(_aliveAt);
+            if (!_hasEnded)
+                _keepAlive ??= _transport.Time.CreateTimer(
+                    static link => _ = ((TransactionLink)link!).KeepAliveAsync(),
+                    this,
+                    TimeSpan.FromMilliseconds(Math.Max(1, due.TotalMilliseconds)),
+                    Timeout.InfiniteTimeSpan
+                );
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _hasEnded = true;
+            _keepAlive?.Dispose();
+        }
+    }
+
+    private Task<Answer> EndAsync(string route) =>
+        _transport.TryAsync(Share(Ask(HttpMethod.Post, $"{Path}/{route}")), ReleaseLimit, CancellationToken.None);
+
+    private async Task KeepAliveAsync()
+    {
+        lock (_lock)
+        {
+            _keepAlive?.Dispose();
+            (_keepAlive, _aliveAt) = (null, _transport.Time.GetTimestamp());
+        }
+
+        // If it fails, the commit tells.
+        Task sending = _transport.TryAsync(Ask(HttpMethod.Post, $"{Path}/keepalive"), KeepAliveAfter, default);
+        await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

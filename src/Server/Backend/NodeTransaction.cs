@@ -1,0 +1,97 @@
+using GrainDb.Client;
+using GrainDb.Client.Core.Backend;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Server.Backend;
+
+/// <summary>An open transaction whose coordinator is the node in this silo, so each call goes there at once.</summary>
+/// <param name="node">The node.</param>
+/// <param name="begun">What its begin has answered.</param>
+/// <param name="hasClaim">Whether it has queued for keys.</param>
+/// <param name="queued">Its entry in <see cref="QueuedKeys"/>; null for none.</param>
+/// <param name="cancellation">That of the whole transaction. It also ends the calls that have no token.</param>
+internal sealed class NodeTransaction(
+    NodeAccess node,
+    TransactionBegun begun,
+    bool hasClaim,
+    IDisposable? queued,
+    CancellationToken cancellation
+) : IOpenTransaction
+{
+    public string ReadTimestamp => begun.ReadTimestamp.ToString();
+
+    public bool HasClaim => hasClaim;
+
+    public async Task<KeyRead> GetAsync(ReadView view, Key key, CancellationToken cancellationToken)
+    {
+        var read = await CallAsync(
+            new("get", view.Keyspace, key),
+            async (id, left, token) =>
+                (
+                    await node.Transactions.ReadAsync(id, view.Keyspace, NodeRequests.ToBytes(key), left, token)
+                ).OrThrow(),
+            cancellationToken
+        );
+        return NodeReplies.ToKeyRead(key, read, view.KeepsBytes);
+    }
+
+    /// <summary>The transaction has its own snapshot, so a page does not name that of its cursor.</summary>
+    public Task<StoredPage> ScanAsync(ReadView view, PageRequest request, CancellationToken cancellationToken) =>
+        CallAsync(
+            new("scan", view.Keyspace),
+            (id, left, token) =>
+                NodeRequests.ScanAsync(view, request, query =>
+                    node.Transactions.ScanAsync(id, view.Keyspace, query with { AsOf = Timestamp.Zero }, left, token)
+                ),
+            cancellationToken
+        );
+
+    public Task WriteAsync(KeyChange change, CancellationToken cancellationToken) =>
+        CallAsync(
+            new(change.Operation, change.Key.Keyspace, change.Key.Key),
+            async (id, left, token) =>
+            {
+                var (keyspace, write, _) = NodeRequests.ToWrite(change);
+                return (await node.Transactions.WriteAsync(id, keyspace, write, left, token))?.OrThrow();
+            },
+            cancellationToken
+        );
+
+    public async Task CommitAsync(Session? session, QualifiedKey[] keys, CancellationToken cancellationToken)
+    {
+        var result = await CallAsync(
+            new("commit"),
+            async (id, left, token) =>
+                (await node.Transactions.CommitAsync(id, apiKeyId: null, idempotency: null, left, token)).OrThrow(),
+            cancellationToken
+        );
+        NodeReplies.Advance(session, result.CommitTimestamp);
+    }
+
+    public async Task RollBackAsync()
+    {
+        Task rollback = node.CallAsync(
+            new("rollback") { IsObserved = false },
+            async left => await node.Transactions.RollbackAsync(begun.Id, apiKeyId: null, left, CancellationToken.None),
+            CancellationToken.None
+        );
+        await rollback.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+        );
+    }
+
+    public void Dispose() => queued?.Dispose();
+
+    /// <summary>Runs a call of the engine as a part of this transaction.</summary>
+    public Task<T> CallAsync<T>(
+        NodeCall call,
+        Func<TransactionId, TimeSpan, CancellationToken, ValueTask<T>> attempt,
+        CancellationToken cancellationToken
+    )
+    {
+        var token = cancellationToken.CanBeCanceled ? cancellationToken : cancellation;
+        return node.CallAsync(call with { IsInTransaction = true }, left => attempt(begun.Id, left, token), token);
+    }
+}
