@@ -66,16 +66,6 @@ public sealed class DataProtectionTests(Hosts hosts) : IDisposable
         Assert.Equal(byFirst, creations.Count);
     }
 
-    [Fact]
-    public void A_host_without_a_node_is_told_what_to_call()
-    {
-        var refusal = Assert.Throws<InvalidOperationException>(() =>
-            new ServiceCollection().AddDataProtection().PersistKeysToGrainDbNode()
-        );
-
-        Assert.Contains("after the silo's AddGrainDb", refusal.Message, StringComparison.Ordinal);
-    }
-
     public void Dispose() => _data.Dispose();
 
     private static IXmlRepository RepositoryOf(IServiceProvider services) =>
@@ -120,14 +110,14 @@ public sealed class DataProtectionTests(Hosts hosts) : IDisposable
             way == Way.Network ? hosts.Connection : $"http://127.0.0.1:{_httpPorts[number]};Timeout=60";
         var services = builder.Services.AddRouting().AddSingleton<Logged>();
         services.AddSingleton<ILoggerProvider>(host => host.GetRequiredService<Logged>());
-        services.AddGrainDbClient("db").AddGrainDbCache(cache => cache.Timeout = TimeSpan.FromSeconds(60));
+        var cacheClient = way == Way.Network ? null : "db"; // the client of a silo's own node has no eventual keyspaces
+        _ = cacheClient is null ? services.AddGrainDbClient("db") : services.AddKeyedGrainDbClient(cacheClient);
+        services.AddGrainDbCache(cache => (cache.ClientKey, cache.Timeout) = (cacheClient, TimeSpan.FromSeconds(60)));
         services.AddSession().AddAuthentication().AddCookie();
 
         // As in a new container. Otherwise both would share the keys in the home directory.
-        var protection = services.AddDataProtection().PersistKeysToFileSystem(new(_data[NewName()]));
-        if (way == Way.Network)
-            protection.PersistKeysToGrainDb(_keyspace);
-        else
+        services.AddDataProtection().PersistKeysToFileSystem(new(_data[NewName()])).PersistKeysToGrainDb(_keyspace);
+        if (way == Way.OwnNode)
         {
             builder.UseOrleans(silo =>
                 silo.UseLocalhostClustering(_siloPorts[number], gatewayPort: 0, new(IPAddress.Loopback, _siloPorts[0]))
@@ -140,7 +130,6 @@ public sealed class DataProtectionTests(Hosts hosts) : IDisposable
                         node.Timeout = TimeSpan.FromSeconds(60);
                     })
             );
-            protection.PersistKeysToGrainDbNode();
         }
 
         var app = builder.Build();

@@ -79,7 +79,7 @@ public sealed class Hosts : IAsyncLifetime
         Build(
             silo =>
             {
-                silo.Services.AddSingleton<IOwnNodeRows>(new Events.FaultyRows(NewTable(Way.OwnNode).Database));
+                silo.Services.AddSingleton(new Events.FaultyBackend(NewTable(Way.OwnNode).Database).ToOwnNode());
                 add(silo.UseGrainDbClustering(Connection));
             },
             $"Orleans:ServiceId={service}"

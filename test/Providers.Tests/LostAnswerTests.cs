@@ -1,12 +1,10 @@
 using System.Reflection;
 using GrainDb.Client;
 using GrainDb.Client.Http;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Providers.Rows;
 using GrainDb.Providers.Storage;
-using GrainDb.Server;
-using GrainDb.Server.Hosting;
+using GrainDb.Server.Backend;
 using Orleans.Storage;
 using Xunit;
 
@@ -72,15 +70,7 @@ public sealed class LostAnswerTests(Hosts hosts) : IDisposable
         var silo = hosts[Way.OwnNode];
         var store = DispatchProxy.Create<ITransactionStore, FirstAnswerLost>();
         ((FirstAnswerLost)store).Real = silo.GetRequiredService<ITransactionStore>();
-        await using var services = new ServiceCollection()
-            .AddSingleton(ActivatorUtilities.CreateInstance<NodeAccess>(silo, store, TimeSpan.FromSeconds(60)))
-            .BuildServiceProvider();
-        var table = new RowTable(
-            new NodeRows(services, silo.GetRequiredService<NodeOptions>()),
-            "default",
-            _service,
-            () => RowTable.DefaultRetention
-        );
+        var table = OpenOwnNode(silo, store);
         var write = table.Put(table.Root, "state", RowVersion.Absent);
 
         var version = await table.CommitAsync([write, write with { Keyspace = "orleans-state" }], Token);
@@ -97,15 +87,13 @@ public sealed class LostAnswerTests(Hosts hosts) : IDisposable
         var store = DispatchProxy.Create<ITransactionStore, FirstAttemptLate>();
         var late = (FirstAttemptLate)store;
         (late.Real, late.StoresRefusals) = (silo.GetRequiredService<ITransactionStore>(), storesRefusals);
-        await using var services = new ServiceCollection()
-            .AddSingleton(ActivatorUtilities.CreateInstance<NodeAccess>(silo, store, TimeSpan.FromSeconds(60)))
-            .BuildServiceProvider();
-        var rows = new NodeRows(services, silo.GetRequiredService<NodeOptions>());
-        var add = new RowWrite("default", _service, "state", RowVersion.Absent);
-        await rows.WriteAsync(add, Token);
+        var table = OpenOwnNode(silo, store);
+        var add = table.Put(table.Root, "state", RowVersion.Absent);
+        await table.CommitAsync([add], Token);
 
-        var failed = await Record.ExceptionAsync(async () => Assert.Null(await rows.TransactAsync([add], Token)));
-        await rows.WriteAsync(new("default", _service, null, null), Token);
+        RowWrite[] transaction = [add, table.Check($"{table.Root}other", RowVersion.Absent)];
+        var failed = await Record.ExceptionAsync(async () => Assert.Null(await table.CommitAsync(transaction, Token)));
+        await table.CommitAsync([table.Delete(table.Root)], Token);
         var arrived = await late.Real.TransactAsync(late.First!, Hanging.Limit, Token);
 
         Assert.Equal(!storesRefusals, arrived.Committed);
@@ -132,7 +120,14 @@ public sealed class LostAnswerTests(Hosts hosts) : IDisposable
         _client = new(
             new Transport(GrainDbClientOptions.Parse(hosts.Connection), new Losing(request => _loses(request)), _clock)
         );
-        return new(new ClientRows(_client), "default", _service, () => RowTable.DefaultRetention);
+        return new(_client, "default", _service, () => RowTable.DefaultRetention);
+    }
+
+    /// <summary>The silo's node, with another store of transactions.</summary>
+    private RowTable OpenOwnNode(IServiceProvider silo, ITransactionStore store)
+    {
+        _client = new(new NodeBackend(new NodeAccess(new WithStore(silo, store), TimeSpan.FromSeconds(60))));
+        return new(_client, "default", _service, () => RowTable.DefaultRetention);
     }
 
     private Slot NewSlot(RowTable table)
@@ -190,6 +185,12 @@ public sealed class LostAnswerTests(Hosts hosts) : IDisposable
                 Interfaces.Errors.Failure.Unknown(Interfaces.Errors.ErrorCode.OutcomeUnknown, "late")
             );
         }
+    }
+
+    private sealed class WithStore(IServiceProvider silo, ITransactionStore store) : IServiceProvider
+    {
+        public object? GetService(Type serviceType) =>
+            serviceType == typeof(ITransactionStore) ? store : silo.GetService(serviceType);
     }
 
     private sealed class Clock : TimeProvider

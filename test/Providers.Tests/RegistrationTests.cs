@@ -1,4 +1,5 @@
 using GrainDb.Client;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Providers.Clustering;
 using GrainDb.Providers.Reminders;
 using GrainDb.Providers.Rows;
@@ -70,9 +71,8 @@ public sealed class RegistrationTests(Hosts hosts)
             ["of the grain", "of the client"],
             await silo.Services.GetRequiredService<Heard>().TakeAsync("a", 2)
         );
-        Assert.Contains(await hosts[Way.OwnNode].GetRequiredService<LocalDatabase>().ListKeyspacesAsync(Token), each =>
-            each is { Name: "configured", Retention.TotalHours: 2 }
-        );
+        var keyspaces = await hosts[Way.OwnNode].GetRequiredService<IKeyspaceCatalog>().ListAsync(Token);
+        Assert.Contains(keyspaces, each => each is { Name: "configured", Retention.TotalHours: 2 });
 
         static IEnumerable<string> Section(string name, params string[] settings) =>
             settings.Append("ProviderType=GrainDb").Select(setting => $"Orleans:{name}:{setting}");

@@ -93,13 +93,13 @@ public sealed class UniqueStateTests(Hosts hosts)
         var state = Assert.IsType<DuplicateStateException>(
             Send(new DuplicateStateException("email", owner, "taken") { Grain = refused })
         );
-        var key = Assert.IsType<Interfaces.Values.DuplicateValueException>(
-            Send(new Interfaces.Values.DuplicateValueException("email", "users/ada", "taken") { Key = "users/eve" })
+        var key = Assert.IsType<DuplicateValueException>(
+            Send(new DuplicateValueException("email", "users/ada", "taken") { Key = "users/eve" })
         );
 
         Assert.Equal(("email", owner, "taken"), (state.Name, state.Owner, state.Message));
-        Assert.Equal(("email", "users/ada", "taken"), (key.Name, key.Owner, key.Message));
-        Assert.Equal((refused, "users/eve"), (state.Grain, key.Key));
+        Assert.Equal(("email", "users/ada", "taken"), (key.Name, key.Owner.ToString(), key.Message));
+        Assert.Equal((refused, "users/eve"), (state.Grain, key.Key.ToString()));
 
         Exception? Send(Exception exception) =>
             serializer.Deserialize<Exception>(serializer.SerializeToArray(exception));

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Client;
 using GrainDb.Server;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -10,7 +11,7 @@ internal sealed record Payment(string Account, long Amount, bool IsAllowed = tru
 public record Receipt(long Charged, string Note);
 
 /// <summary>One call of a step's method.</summary>
-internal sealed record StepRun(StepContext Context, LocalTransaction? Transaction, RunScope Scope)
+internal sealed record StepRun(StepContext Context, Transaction? Transaction, RunScope Scope)
 {
     public bool IsUndo => Context.IdempotencyKey.EndsWith("/undo", StringComparison.Ordinal);
 }
@@ -52,11 +53,11 @@ internal sealed class Bank
     }
 
     /// <summary>Counts its effects beside the balance, so that a second one shows even if it is undone twice.</summary>
-    internal sealed class Charge(LocalDatabase db, Bank bank, RunScope scope) : TransactionalStep<Payment, Receipt>
+    internal sealed class Charge(GrainDbClient db, Bank bank, RunScope scope) : TransactionalStep<Payment, Receipt>
     {
-        private readonly LocalKeyspace<long> _numbers = db.Keyspace<long>(bank.Keyspace);
+        private readonly Keyspace<long> _numbers = db.Keyspace<long>(bank.Keyspace);
 
-        public override async Task<Receipt> DoAsync(Payment input, LocalTransaction txn, StepContext context)
+        public override async Task<Receipt> DoAsync(Payment input, Transaction txn, StepContext context)
         {
             await AddAsync(txn, $"balance/{input.Account}", -input.Amount);
             await AddAsync(txn, $"done/{context.SagaId}", 1);
@@ -64,20 +65,20 @@ internal sealed class Bank
             return new Receipt(input.Amount, input.Account == "verbose" ? new string('x', 64 * 1024) : "thanks");
         }
 
-        public override async Task UndoAsync(Payment input, Receipt output, LocalTransaction txn, StepContext context)
+        public override async Task UndoAsync(Payment input, Receipt output, Transaction txn, StepContext context)
         {
             await AddAsync(txn, $"balance/{input.Account}", output.Charged);
             await AddAsync(txn, $"undone/{context.SagaId}", 1);
             await bank.NoteAsync(new StepRun(context, txn, scope));
         }
 
-        private async Task AddAsync(LocalTransaction txn, string key, long amount) =>
+        private async Task AddAsync(Transaction txn, string key, long amount) =>
             await txn.PutAsync(_numbers, key, ((await txn.GetAsync(_numbers, key))?.Value ?? 0) + amount);
     }
 
     internal sealed class Approve : TransactionalStep<Payment, bool>
     {
-        public override Task<bool> DoAsync(Payment input, LocalTransaction txn, StepContext context) =>
+        public override Task<bool> DoAsync(Payment input, Transaction txn, StepContext context) =>
             input.IsAllowed ? Task.FromResult(true) : throw new StepRejectedException("not allowed");
     }
 

@@ -1,3 +1,4 @@
+using GrainDb.Client;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Server;
@@ -33,7 +34,7 @@ public sealed class BankNodes : ICollectionFixture<BankNodes>, IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         await StartEmptyAsync();
-        await new SagaClient(Cluster).DefineAsync("pay", Definition);
+        await new Sagas.SagaClient(Cluster).DefineAsync("pay", Definition);
     }
 
     /// <summary>Starts a new database, without the definition.</summary>
@@ -60,7 +61,7 @@ public sealed class BankNodes : ICollectionFixture<BankNodes>, IAsyncLifetime
     internal async Task<long> NumberAsync(string key) =>
         (
             await Cluster
-                .Service<LocalDatabase>(0)
+                .Service<GrainDbClient>(0)
                 .Keyspace<long>(Bank.Keyspace)
                 .GetAsync(key, TestContext.Current.CancellationToken)
         )?.Value

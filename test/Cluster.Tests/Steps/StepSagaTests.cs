@@ -1,7 +1,7 @@
 using System.Text;
+using GrainDb.Client;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Sagas;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Server;
 
@@ -12,7 +12,7 @@ namespace GrainDb.Cluster.Tests.Steps;
 public sealed class StepSagaTests(BankNodes nodes)
 {
     private readonly Bank _bank = nodes.Bank;
-    private readonly SagaClient _sagas = new(nodes.Cluster);
+    private readonly Sagas.SagaClient _sagas = new(nodes.Cluster);
 
     [Fact]
     public async Task Steps_get_their_inputs_and_each_run_has_its_own_scope_outside_any_grain()
@@ -135,18 +135,20 @@ public sealed class StepSagaTests(BankNodes nodes)
     [Fact]
     public async Task A_step_cannot_write_effect_records_through_its_transaction()
     {
-        var records = nodes.Cluster.Service<LocalDatabase>(0).Keyspace("system.calls");
+        var records = nodes.Cluster.Service<GrainDbClient>(0).Keyspace("system.calls");
         var refused = new TaskCompletionSource<Exception?>();
         _bank.Scripts["forger"] = async run =>
         {
-            refused.TrySetResult(await Record.ExceptionAsync(() => run.Transaction!.PutAsync(records, "any", [1])));
+            refused.TrySetResult(
+                await Record.ExceptionAsync(() => run.Transaction!.PutAsync(records, "any", "forged"))
+            );
             throw new StepRejectedException("enough");
         };
 
         await _sagas.StartAsync(0, "forger", "pay", """{"account":"forger","amount":5}""");
 
         var exception = await refused.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
-        Assert.Equal(ErrorCode.Forbidden, Assert.IsAssignableFrom<GrainDbException>(exception).Failure.Code);
+        Assert.Equal("forbidden", Assert.IsType<GrainDbException>(exception).Code);
     }
 
     [Fact]

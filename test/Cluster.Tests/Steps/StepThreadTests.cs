@@ -1,3 +1,4 @@
+using GrainDb.Client;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Engine.Storage;
@@ -26,7 +27,7 @@ public sealed class StepThreadTests
             }
         );
         await cluster.UntilAsync(() => Task.FromResult(cluster.Service<NodeStorage>(0).Journal.IsOpen));
-        var sagas = new SagaClient(cluster);
+        var sagas = new Sagas.SagaClient(cluster);
         await sagas.DefineAsync("book", Definition);
 
         foreach (var id in new[] { "a", "b", "c" })
@@ -39,7 +40,7 @@ public sealed class StepThreadTests
         }
     }
 
-    private sealed class Looking(LocalDatabase db) : ExternalStep<object, bool>
+    private sealed class Looking(GrainDbClient db) : ExternalStep<object, bool>
     {
         public override Task<bool> DoAsync(object input, StepContext context) => Task.FromResult(true);
 

@@ -92,7 +92,7 @@ public sealed class AppendTests(EventSilos silos)
             {
                 late = send;
                 await Task.Run(() => silos.Rival(way, ledger).AddAsync("same"));
-                throw FaultyRows.NoAnswer;
+                throw FaultyBackend.NoAnswer;
             });
 
         await ledger.AddAsync("same");
@@ -107,7 +107,7 @@ public sealed class AppendTests(EventSilos silos)
     {
         var ledger = silos.NewLedger(way);
         silos.Database(way).LoseAnswer();
-        silos.Database(way).Next.Enqueue(_ => throw FaultyRows.Forbidden);
+        silos.Database(way).Next.Enqueue(_ => throw FaultyBackend.Forbidden);
 
         var failure = await Assert.ThrowsAsync<GrainDbStorageException>(() => ledger.AddAsync("a"));
 

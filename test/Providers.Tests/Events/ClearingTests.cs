@@ -28,8 +28,8 @@ public sealed class ClearingTests(EventSilos silos)
         var ledger = silos.NewLedger(way);
         await ledger.AddAsync("a", "b");
         silos.Database(way).Next.Enqueue(send => send());
-        silos.Database(way).Next.Enqueue(_ => throw FaultyRows.Forbidden);
-        silos.Database(way).Next.Enqueue(_ => throw FaultyRows.Forbidden);
+        silos.Database(way).Next.Enqueue(_ => throw FaultyBackend.Forbidden);
+        silos.Database(way).Next.Enqueue(_ => throw FaultyBackend.Forbidden);
         var failure = await Assert.ThrowsAsync<GrainDbStorageException>(ledger.ClearAsync);
 
         Assert.Equal(Client.Outcome.Unknown, failure.Outcome);
@@ -69,7 +69,7 @@ public sealed class ClearingTests(EventSilos silos)
             .Next.Enqueue(async _ =>
             {
                 await Task.Run(() => silos.Rival(way, ledger).AddAsync("new"));
-                throw FaultyRows.Forbidden;
+                throw FaultyBackend.Forbidden;
             });
 
         var failure = await Assert.ThrowsAsync<GrainDbStorageException>(ledger.ClearAsync);

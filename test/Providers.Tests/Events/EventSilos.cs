@@ -36,7 +36,8 @@ public sealed class EventSilos(Hosts hosts) : IAsyncLifetime
     public ValueTask<List<Entry<Blob>>> ListAsync(ILedger ledger, string prefix = "") =>
         Rows.ScanAsync(KeyRange.Prefix(KeyOf(ledger, prefix))).ToListAsync(Token);
 
-    internal FaultyRows Database(Way way) => (FaultyRows)_silos[(int)way].Services.GetRequiredService<IOwnNodeRows>();
+    internal FaultyBackend Database(Way way) =>
+        (FaultyBackend)_silos[(int)way].Services.GetRequiredService<OwnNode>().Client.Backend;
 
     public async ValueTask InitializeAsync()
     {
@@ -45,7 +46,7 @@ public sealed class EventSilos(Hosts hosts) : IAsyncLifetime
                 silo.AddGrainDbEventStorageAsDefault(options =>
                         (options.SnapshotEvery, options.MigrateFrom) = (SnapshotEvery, "Default")
                     )
-                    .Services.AddSingleton<IOwnNodeRows>(new FaultyRows(hosts.NewTable(way).Database))
+                    .Services.AddSingleton(new FaultyBackend(hosts.NewTable(way).Database).ToOwnNode())
             );
         await StartAsync(silo => silo.AddLogStorageBasedLogConsistencyProviderAsDefault());
     }

@@ -14,7 +14,7 @@ public sealed class LogMigrationTests(EventSilos silos)
         var texts = TestStream.Numbers(1100);
         await silos.OnLogStorage(ledger).AddAsync(texts);
         silos.Database(way).Next.Enqueue(send => send());
-        silos.Database(way).Next.Enqueue(_ => throw FaultyRows.Forbidden);
+        silos.Database(way).Next.Enqueue(_ => throw FaultyBackend.Forbidden);
         await Assert.ThrowsAsync<GrainDbStorageException>(ledger.ReadAsync);
         Assert.Empty(await silos.ListAsync(ledger, "head"));
 

@@ -1,7 +1,6 @@
 using System.Linq.Expressions;
 using GrainDb.Client;
 using GrainDb.Providers.Storage;
-using GrainDb.Server;
 using Orleans.Serialization;
 using Orleans.Storage;
 using Xunit;
@@ -16,8 +15,8 @@ public sealed class ListTests(Hosts hosts) : IDisposable
 
     private Keyspace<Ticket> Remote => _client.Keyspace<Ticket>("default");
 
-    private LocalKeyspace<Ticket> Local =>
-        hosts[Way.OwnNode].GetRequiredService<LocalDatabase>().Keyspace<Ticket>("default");
+    private Keyspace<Ticket> Local =>
+        hosts[Way.OwnNode].GetRequiredService<GrainDbClient>().Keyspace<Ticket>("default");
 
     public void Dispose() => _client.Dispose();
 
@@ -46,17 +45,14 @@ public sealed class ListTests(Hosts hosts) : IDisposable
     public async Task A_scan_goes_on_in_the_present_too()
     {
         await PutAsync(4);
-        var (remote, local) = (
-            KeyRange.Prefix(_name).WithoutSnapshot().Reversed(),
-            LocalKeyRange.Prefix(_name).WithoutSnapshot().Reversed()
-        );
-        var cursor = (await Remote.ScanPageAsync(remote, 2, "", Token)).Cursor;
-        Assert.Equal(2, (await Local.ScanPageAsync(local, 2, "", Token)).Items.Count);
+        var range = KeyRange.Prefix(_name).WithoutSnapshot().Reversed();
+        var cursor = (await Remote.ScanPageAsync(range, 2, "", Token)).Cursor;
+        Assert.Equal(2, (await Local.ScanPageAsync(range, 2, "", Token)).Items.Count);
         await Remote.DeleteAsync($"{_name}001", cancellationToken: Token);
 
         Assert.Equal(2, (await Remote.ScanPageAsync(KeyRange.Prefix(_name).Reversed(), 9, cursor, Token)).Items.Count);
-        Assert.Equal("u0", Assert.Single((await Remote.ScanPageAsync(remote, 9, cursor, Token)).Items).Value.Assignee);
-        Assert.Equal("u0", Assert.Single((await Local.ScanPageAsync(local, 9, cursor, Token)).Items).Value.Assignee);
+        Assert.Equal("u0", Assert.Single((await Remote.ScanPageAsync(range, 9, cursor, Token)).Items).Value.Assignee);
+        Assert.Equal("u0", Assert.Single((await Local.ScanPageAsync(range, 9, cursor, Token)).Items).Value.Assignee);
     }
 
     [Theory, InlineData(Way.Network, true), InlineData(Way.Network, false), InlineData(Way.OwnNode, false)]
@@ -113,7 +109,7 @@ public sealed class ListTests(Hosts hosts) : IDisposable
         Assert.EndsWith($"\"{_name}\", {Fields}.", refusal.Detail, StringComparison.Ordinal);
         Assert.Equal(
             refusal.Detail,
-            (await Assert.ThrowsAsync<Interfaces.Errors.GrainDbException>(() => local.PageAsync(1, null, Token))).Detail
+            (await Assert.ThrowsAsync<GrainDbException>(() => local.PageAsync(1, null, Token))).Detail
         );
         Assert.True(await remote.AnyAsync(Token));
         await Remote.CreateIndexAsync(

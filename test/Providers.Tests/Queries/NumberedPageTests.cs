@@ -2,7 +2,6 @@ using System.Linq.Expressions;
 using System.Text;
 using GrainDb.Client;
 using GrainDb.Providers.Storage;
-using GrainDb.Server;
 using Orleans.Serialization;
 using Orleans.Storage;
 using Xunit;
@@ -49,12 +48,7 @@ public sealed class NumberedPageTests(Hosts hosts) : IDisposable
         }
 
         static int TotalOf(object item) =>
-            item switch
-            {
-                StoredState<Purchase> state => state.State.Total,
-                Entry<Purchase> entry => entry.Value.Total,
-                _ => ((LocalEntry<Purchase>)item).Value.Total,
-            };
+            item is StoredState<Purchase> state ? state.State.Total : ((Entry<Purchase>)item).Value.Total;
     }
 
     /// <summary>A value that was fetched would be read, and the second and the last one cannot be.</summary>
@@ -69,14 +63,14 @@ public sealed class NumberedPageTests(Hosts hosts) : IDisposable
         }
 
         var remote = _client.Keyspace<Purchase>("default").Query(_name);
-        var local = hosts[Way.OwnNode].GetRequiredService<LocalDatabase>().Keyspace<Purchase>("default").Query(_name);
+        var local = hosts[Way.OwnNode].GetRequiredService<GrainDbClient>().Keyspace<Purchase>("default").Query(_name);
 
         Assert.Equal(1, (await remote.Take(1).SingleAsync(Token)).Value.Total);
         Assert.Equal(1, (await local.FirstAsync(Token).AsTask()).Value.Total);
         Assert.Equal(3, Assert.Single((await remote.PageAtAsync(2, 1, Token)).Items).Value.Total);
         Assert.Equal(3, Assert.Single((await local.PageAtAsync(2, 1, Token)).Items).Value.Total);
-        await Assert.ThrowsAsync<Client.ValueFormatException>(() => remote.PageAtAsync(1, 1, Token));
-        await Assert.ThrowsAsync<Interfaces.Values.ValueFormatException>(() => local.PageAtAsync(1, 1, Token));
+        await Assert.ThrowsAsync<ValueFormatException>(() => remote.PageAtAsync(1, 1, Token));
+        await Assert.ThrowsAsync<ValueFormatException>(() => local.PageAtAsync(1, 1, Token));
     }
 
     [Fact]

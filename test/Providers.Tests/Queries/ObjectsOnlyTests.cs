@@ -50,28 +50,22 @@ public sealed class ObjectsOnlyTests(Hosts hosts)
         await pairs.CheckAsync(each => each.Count == 2);
     }
 
-    [Theory]
-    [InlineData(null)]
-    [InlineData("""{"not":{"path":"$.sku","read":{"ignoreCase":true},"eq":"x"}}""")]
-    public async Task A_cursor_of_release_050_continues_to_the_last_page(string? where)
+    [Fact]
+    public async Task A_cursor_of_release_050_is_refused_with_the_advice_to_start_again()
     {
         using var client = new GrainDbClient(hosts.Connection);
         var (lines, prefix) = (client.Keyspace<Position>("default"), NewName());
-        foreach (var number in Enumerable.Range(1, 3))
+        foreach (var number in Enumerable.Range(1, 2))
             await lines.PutAsync($"{prefix}{number}", new("a", number), cancellationToken: Token);
-        var query = where is null ? lines.Query(prefix) : lines.Query(prefix).Where(line => line.Sku != "x");
+        // That release asked without the condition that leaves out other values.
+        var body = Encoding.UTF8.GetBytes($$"""{"prefix":"{{prefix}}","limit":1}""");
+        var first = await lines.Backend.Keys.QueryAsync(lines.View, body, prefix, Token);
 
-        var second = await query.PageAsync(1, await FirstCursorAsync(lines, prefix, where), Token);
-        var third = await query.PageAsync(9, second.Cursor, Token);
+        var refusal = await Assert.ThrowsAsync<GrainDbException>(() =>
+            lines.Query(prefix).PageAsync(1, Assert.IsType<string>(first.Cursor), Token)
+        );
 
-        Assert.Equal([2, 3], second.Items.Concat(third.Items).Select(each => each.Value.Amount));
-    }
-
-    /// <summary>Asks for one row, as the client of 0.5.0 does for a condition that it has written so.</summary>
-    internal static async Task<string> FirstCursorAsync<T>(Keyspace<T> keyspace, string prefix, string? where)
-    {
-        var body = $$"""{"prefix":"{{prefix}}",{{(where is null ? "" : $"\"where\":{where},")}}"limit":1}""";
-        var page = await keyspace.QueryJsonAsync(Encoding.UTF8.GetBytes(body), prefix, row => row, Token);
-        return Assert.IsType<string>(page.Cursor);
+        Assert.Equal("invalid_request", refusal.Code);
+        Assert.Contains("again", refusal.Detail, StringComparison.Ordinal);
     }
 }

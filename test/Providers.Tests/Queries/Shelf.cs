@@ -4,7 +4,6 @@ using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client;
 using GrainDb.Providers.Rows;
 using GrainDb.Providers.Storage;
-using GrainDb.Server;
 using Microsoft.Extensions.Options;
 using Orleans.Serialization;
 using Orleans.Storage;
@@ -46,7 +45,7 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
         field ??= new(
             connection is null
                 ? hosts.NewTable(Way)
-                : new(new ClientRows(_client), "default", NewName(), () => RowTable.DefaultRetention),
+                : new(_client, "default", NewName(), () => RowTable.DefaultRetention),
             CreateSerializer()
         );
 
@@ -54,9 +53,9 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
 
     private Keyspace<T> Remote => _client.Keyspace<T>("default");
 
-    private LocalKeyspace<T> Local => LocalOf<T>();
+    private Keyspace<T> Local => LocalOf<T>();
 
-    /// <summary>The three classes of queries have the same methods, but no common interface.</summary>
+    /// <summary>The two classes of queries have the same methods, but no common interface.</summary>
     public dynamic Query =>
         HasGrains ? States.Query<INoteGrain, T>(State)
         : form == Form.Reflected ? Remote.Query(_name)
@@ -76,7 +75,7 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
 
             await (
                 form == Form.Reflected
-                    ? (Task)_client.Keyspace<TWritten>("default").PutAsync(NextKey, value, null, Token)
+                    ? _client.Keyspace<TWritten>("default").PutAsync(NextKey, value, null, Token)
                     : LocalOf<TWritten>().PutAsync(NextKey, value, null, Token)
             );
             await ReadBackAsync();
@@ -111,7 +110,7 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
         }
 
         await _client.Keyspace("default").PutAsync(_name + name, value, cancellationToken: Token);
-        await Assert.ThrowsAsync<System.Text.Json.JsonException>(() => Remote.GetAsync(_name + name, Token));
+        await Assert.ThrowsAsync<ValueFormatException>(() => Remote.GetAsync(_name + name, Token));
     }
 
     public Task IndexAsync(params Expression<Func<T, object?>>[] fields) => IndexAsAsync(fields);
@@ -201,14 +200,7 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
 
     private static IEnumerable<int> NumbersOf(IEnumerable<object> items) =>
         items
-            .Select(item =>
-                item switch
-                {
-                    StoredState<T> state => state.Id.ToString(),
-                    Entry<T> entry => entry.Key.ToString(),
-                    _ => ((LocalEntry<T>)item).Key,
-                }
-            )
+            .Select(item => item is StoredState<T> state ? state.Id.ToString() : ((Entry<T>)item).Key.ToString())
             .Select(name => int.Parse(name[^3..]));
 
     private static async Task CheckPagesAsync(IEnumerable<int> wanted, dynamic query)
@@ -230,9 +222,9 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
                 : (await Local.GetAsync(NextKey, cancellationToken: Token))!.Value
         );
 
-    private LocalKeyspace<TValue> LocalOf<TValue>()
+    private Keyspace<TValue> LocalOf<TValue>()
     {
-        var database = hosts[Way.OwnNode].GetRequiredService<LocalDatabase>();
+        var database = hosts[Way.OwnNode].GetRequiredService<GrainDbClient>();
         return form == Form.Generated
             ? database.Keyspace("default", (JsonTypeInfo<TValue>)PurchaseJson.Default.GetTypeInfo(typeof(TValue))!)
             : database.Keyspace<TValue>("default");

@@ -163,21 +163,6 @@ public sealed class TimeTests(Hosts hosts)
             chores.Query(prefix).Where(each => each.Due > now).PageAsync(1, from, Token);
     }
 
-    [Fact]
-    public async Task A_cursor_of_release_050_continues_a_query_with_a_local_time()
-    {
-        using var client = new GrainDbClient(hosts.Connection);
-        var (chores, prefix) = (client.Keyspace<Chore>("default"), NewName());
-        await chores.PutAsync($"{prefix}a", new(Today), cancellationToken: Token);
-        await chores.PutAsync($"{prefix}b", new(Today), cancellationToken: Token);
-        var where = $$"""{"path":"$.due","as":"time","read":{"ignoreCase":true},"gte":"{{Today:O}}"}""";
-
-        var cursor = await ObjectsOnlyTests.FirstCursorAsync(chores, prefix, where);
-        var page = await chores.Query(prefix).Where(each => each.Due >= Today).PageAsync(9, cursor, Token);
-
-        Assert.Equal($"{prefix}b", Assert.Single(page.Items).Key.ToString());
-    }
-
     /// <summary>Of every kind, around the changes of the clocks in one year, or one day if there are none.</summary>
     private static List<DateTime> Times()
     {

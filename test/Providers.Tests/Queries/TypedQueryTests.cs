@@ -1,7 +1,6 @@
 using System.Linq.Expressions;
 using GrainDb.Client;
 using GrainDb.Providers.Storage;
-using GrainDb.Server;
 using Microsoft.Extensions.Options;
 using Orleans.Serialization;
 using Orleans.Storage;
@@ -26,13 +25,13 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
     [Theory, InlineData(true), InlineData(false)]
     public async Task The_client_continues_a_page_of_the_silo(bool isGenerated)
     {
-        var (type, database) = (PurchaseJson.Default.Purchase, hosts[Way.OwnNode].GetRequiredService<LocalDatabase>());
+        var (type, database) = (PurchaseJson.Default.Purchase, hosts[Way.OwnNode].GetRequiredService<GrainDbClient>());
         var remote = isGenerated ? _client.Keyspace("default", type) : _client.Keyspace<Purchase>("default");
         var local = isGenerated ? database.Keyspace("default", type) : database.Keyspace<Purchase>("default");
         await Task.WhenAll(
             Enumerable.Range(10, Values).Select(number => local.PutAsync($"{_name}{number}", _draw.Next(), null, Token))
         );
-        var all = await local.ScanAsync(_name, Token).ToListAsync(Token);
+        var all = await local.ScanAsync(KeyRange.Prefix(_name)).ToListAsync(Token);
         await Task.WhenAll(
             remote.CreateIndexAsync(_name, _name, [p => p.IsPaid, p => p.Placed], Token),
             local.CreateIndexAsync($"{_name}-sku", _name, [p => p.Lines.Select(line => line.Amount)], Token)
@@ -46,7 +45,7 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
             .PageAsync(Values, first.Cursor, Token);
         Assert.Equal(
             all.Where(each => !each.Value.IsPaid).OrderBy(each => each.Value.Placed).Select(each => each.Key),
-            [first.Items[0].Key, .. rest.Items.Select(each => each.Key.ToString())]
+            [first.Items[0].Key, .. rest.Items.Select(each => each.Key)]
         );
         Assert.Equal((_name, _name, 1L), (first.Index, rest.Index, first.Examined));
         await Task.WhenAll(local.DeleteIndexAsync(_name, Token), remote.DeleteIndexAsync($"{_name}-sku", Token));

@@ -32,10 +32,10 @@ public sealed class ReceiptTests(Hosts hosts)
     [LongTheory, InlineData(Way.Network), InlineData(Way.OwnNode)]
     public async Task Subscriptions_are_loaded_again_only_when_they_have_changed(Way way)
     {
-        var rows = new FaultyRows(hosts.NewTable(way).Database);
+        var rows = new FaultyBackend(hosts.NewTable(way).Database);
         await using var host = await RunningHost.StartAsync(
             hosts.BuildBeside(NewName(), silo =>
-                silo.ConfigureServices(services => services.AddSingleton<IOwnNodeRows>(rows))
+                silo.ConfigureServices(services => services.AddSingleton(rows.ToOwnNode()))
                     .AddGrainDbGrainStorageAsDefault(_ => { })
                     .AddGrainDbGrainStorage("PubSubStore", _ => { })
                     .AddTestStreams("events", null)

@@ -44,7 +44,7 @@ public sealed class OnePlaceTests
 
     [Theory]
     [InlineData(@"new RangeLeader\(", "ReplicaHost ReplicatedValue")]
-    [InlineData(@"\.LeadAsync\(", "Keyspace.Locks LeaderCampaign LocalKeyspace.Locks")] // a user's election
+    [InlineData(@"\.LeadAsync\(", "Keyspace.Locks LeaderCampaign")] // a user's election
     [InlineData(@"\.StandAsync\b", "OrleansNodes")]
     [InlineData(@"\.WakeAsync\b", "SagaRoutes SagaSupervisor")] // the first two only pass it on
     [InlineData(@"bool CanLead\(", "HealthView")]

@@ -64,10 +64,10 @@ internal sealed class ClaimMixes(string[] mixes, int rounds, TimeSpan round, Tex
         );
         using var host = builder.Build();
         await host.StartAsync();
-        var database = host.Services.GetRequiredService<LocalDatabase>();
+        var database = host.Services.GetRequiredService<GrainDbClient>();
         foreach (var keyspace in CallerMix.Keyspaces)
             await database.CreateKeyspaceAsync(keyspace);
-        var isFair = await RunAsync((_, usesClaims) => new SiloProgram(database, usesClaims));
+        var isFair = await RunAsync((_, usesClaims) => new ClientProgram(database, usesClaims));
         await host.StopAsync();
         return isFair;
     }

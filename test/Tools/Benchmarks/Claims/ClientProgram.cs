@@ -4,7 +4,7 @@ using GrainDb.Simulation.Claims;
 
 namespace GrainDb.Benchmarks.Claims;
 
-/// <summary>The callers of a mix on the .NET client.</summary>
+/// <summary>The callers of a mix on the .NET client, over HTTP or in a silo.</summary>
 internal sealed class ClientProgram(GrainDbClient client, bool usesClaims) : IMixProgram
 {
     private readonly Dictionary<string, Keyspace<long>> _keyspaces = CallerMix.Keyspaces.ToDictionary(

@@ -11,14 +11,16 @@ using Microsoft.Extensions.Hosting;
 namespace GrainDb.Benchmarks.Server;
 
 /// <summary>
-/// Compares linearizable gets from grains with gets over HTTP at the same node. Three silos and the HTTP client share
-/// this process. The ways take turns in short rounds, so that other work on the machine slows them all.
+/// Compares linearizable gets and puts from grains with those over HTTP at the same node. Three silos and the HTTP
+/// client share this process. The ways take turns in short rounds, so that other work on the machine slows them
+/// all.
 /// </summary>
 internal static class GrainFigures
 {
     private const int Readers = 64;
     private const int ValueBytes = 100;
     private const int GetsPerLongCall = 50;
+    private const int PutsPerLongCall = 5;
     private const int WarmUpRounds = 25;
     private const int Rounds = 15;
 
@@ -39,7 +41,7 @@ internal static class GrainFigures
         var first = silos[Nodes[0]].Services;
         await Task.WhenAll(
             Keys.Select(key =>
-                first.GetRequiredService<LocalDatabase>().Keyspace("default").PutAsync(key, new byte[ValueBytes])
+                first.GetRequiredService<GrainDbClient>().Keyspace("default").PutAsync(key, new byte[ValueBytes])
             )
         );
 
@@ -98,25 +100,49 @@ internal static class GrainFigures
         var grains = Array.ConvertAll(Keys, key =>
             silo.GetRequiredService<IGrainFactory>().GetGrain<IReaderGrain>($"{node.Name}/{key}")
         );
+        var value = new byte[ValueBytes];
+        await CompareAsync(
+            "get",
+            GetsPerLongCall,
+            reader => overHttp.GetAsync(Keys[reader]),
+            (reader, times) => grains[reader].ReadAsync(Keys[reader], times),
+            output
+        );
+        await CompareAsync(
+            "put",
+            PutsPerLongCall,
+            reader => overHttp.PutAsync(Keys[reader], value),
+            (reader, times) => grains[reader].WriteAsync(Keys[reader], ValueBytes, times),
+            output
+        );
+    }
+
+    private static async Task CompareAsync(
+        string operation,
+        int perLongCall,
+        Func<int, Task> overHttp,
+        Func<int, int, Task> inGrain,
+        TextWriter output
+    )
+    {
         var rates = new List<(double Http, double Inside, double Called)>();
         for (var round = -WarmUpRounds; round < Rounds; round++)
         {
-            var http = await MeasureAsync(reader => overHttp.GetAsync(Keys[reader]));
-            var inside =
-                GetsPerLongCall * await MeasureAsync(reader => grains[reader].ReadAsync(Keys[reader], GetsPerLongCall));
-            var called = await MeasureAsync(reader => grains[reader].ReadAsync(Keys[reader], times: 1));
+            var http = await MeasureAsync(overHttp);
+            var inside = perLongCall * await MeasureAsync(reader => inGrain(reader, perLongCall));
+            var called = await MeasureAsync(reader => inGrain(reader, 1));
             if (round >= 0)
                 rates.Add((http, inside, called));
         }
 
         Print("over HTTP", rate => rate.Http);
-        Print($"from grains, {GetsPerLongCall} gets a grain call", rate => rate.Inside);
-        Print("from grains, 1 get a grain call", rate => rate.Called);
+        Print($"from grains, {perLongCall} {operation}s a grain call", rate => rate.Inside);
+        Print($"from grains, 1 {operation} a grain call", rate => rate.Called);
 
         void Print(string way, Func<(double Http, double Inside, double Called), double> of) =>
             output.WriteLine(
                 $"  {way, -36}{Median(rates.Select(of)), 10:0} "
-                    + $"gets/s{Median(rates.Select(rate => of(rate) / rate.Http)), 7:0.0} times"
+                    + $"{operation}s/s{Median(rates.Select(rate => of(rate) / rate.Http)), 7:0.0} times"
             );
     }
 
