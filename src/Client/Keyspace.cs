@@ -226,14 +226,14 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) =>
-        DeleteAsync(key, condition: default, cancellationToken);
+        RemoveAsync(key, condition: default, cancellationToken);
 
     /// <summary>Deletes a key, and tells whether it existed.</summary>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>False if the key did not exist. Of several callers at once, only one gets true.</returns>
     public Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken = default) =>
-        DeleteAsync(key, new(Exists: true), cancellationToken);
+        RemoveAsync(key, new(Exists: true), cancellationToken);
 
     /// <summary>Deletes a key if nobody has changed it.</summary>
     /// <param name="key">The key.</param>
@@ -243,7 +243,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     public async Task<bool> TryDeleteAsync(Key key, string version, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(version);
-        return await DeleteAsync(key, new(version), cancellationToken);
+        return await RemoveAsync(key, new(version), cancellationToken);
     }
 
     /// <summary>
@@ -354,7 +354,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         };
     }
 
-    private async Task<bool> DeleteAsync(Key key, KeyCondition condition, CancellationToken cancellationToken)
+    private async Task<bool> RemoveAsync(Key key, KeyCondition condition, CancellationToken cancellationToken)
     {
         var reply = await Backend.Keys.WriteAsync(
             KeyChange.Delete(new(Name, key)),

@@ -44,6 +44,10 @@ public interface IKeyValueStore
         CancellationToken cancellationToken
     );
 
+    /// <summary>Reads a key linearizably if this node leads it and need not wait. It keeps no reference to the key.</summary>
+    /// <returns>Never a failure; null if only <see cref="ReadAsync"/> can tell.</returns>
+    ReadResult? TryRead(string keyspace, ReadOnlyMemory<byte> key);
+
     /// <summary>Reads one page of a snapshot over any number of ranges.</summary>
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="query">What to scan.</param>

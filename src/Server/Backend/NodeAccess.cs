@@ -43,6 +43,9 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
 
     public IHostApplicationLifetime Host => field ??= Get<IHostApplicationLifetime>();
 
+    /// <summary>Whether <see cref="CallAsync"/> would add nothing to a call that succeeds at once.</summary>
+    public bool MayCallDirectly => _refusal is null && Ready.IsCompletedSuccessfully && !ClientInstruments.IsEnabled;
+
     private Task Ready => field ??= Get<SiloReadiness>().WaitAsync(CancellationToken.None);
 
     public T Get<T>()
@@ -82,22 +85,17 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
         NodeCall call,
         Func<TimeSpan, ValueTask<T>> attempt,
         CancellationToken cancellationToken
-    ) =>
-        Task.Run(
-            () => CallHereAsync(call, attempt, static (run, left, _) => run(left), cancellationToken).AsTask(),
-            cancellationToken
-        );
+    ) => Task.Run(() => CallHereAsync(call, attempt, cancellationToken).AsTask(), cancellationToken);
 
-    /// <summary>The same on the caller's thread and without a closure, for a read that a local leader answers at once.</summary>
-    public ValueTask<T> CallHereAsync<TState, T>(
+    /// <summary>The same on the caller's thread, for the read of a key, which does no work that others wait for.</summary>
+    public ValueTask<T> CallHereAsync<T>(
         NodeCall call,
-        TState state,
-        Func<TState, TimeSpan, CancellationToken, ValueTask<T>> attempt,
+        Func<TimeSpan, ValueTask<T>> attempt,
         CancellationToken cancellationToken
     ) =>
         ClientInstruments.IsEnabled && call.IsObserved
-            ? new(ObserveAsync(call, state, attempt, cancellationToken))
-            : RepeatAsync(call, state, attempt, cancellationToken);
+            ? new(ObserveAsync(call, attempt, cancellationToken))
+            : RepeatAsync(call, attempt, cancellationToken);
 
     /// <summary>Refuses all further calls. A killed node of the test cluster could still answer from memory.</summary>
     public void Close(string reason) =>
@@ -112,16 +110,15 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
         return await running.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
     }
 
-    private Task<T> ObserveAsync<TState, T>(
+    private Task<T> ObserveAsync<T>(
         NodeCall call,
-        TState state,
-        Func<TState, TimeSpan, CancellationToken, ValueTask<T>> attempt,
+        Func<TimeSpan, ValueTask<T>> attempt,
         CancellationToken cancellationToken
     ) =>
         ClientInstruments.ObserveAsync(
             call.Operation,
             call.Keyspace,
-            () => RepeatAsync(call, state, attempt, cancellationToken).AsTask(),
+            () => RepeatAsync(call, attempt, cancellationToken).AsTask(),
             failureOf: _ => null
         );
 
@@ -129,10 +126,9 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
     /// It repeats only what certainly had no effect. The stores repeat the rest themselves where that is safe, and so
     /// does <see cref="RepeatedTransaction"/>.
     /// </summary>
-    private async ValueTask<T> RepeatAsync<TState, T>(
+    private async ValueTask<T> RepeatAsync<T>(
         NodeCall call,
-        TState state,
-        Func<TState, TimeSpan, CancellationToken, ValueTask<T>> attempt,
+        Func<TimeSpan, ValueTask<T>> attempt,
         CancellationToken cancellationToken
     )
     {
@@ -150,7 +146,7 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
             Failure failure;
             try
             {
-                var running = attempt(state, left, cancellationToken);
+                var running = attempt(left);
                 return running.IsCompleted ? await running : await ApartAsync(running.AsTask());
             }
             catch (NodeException exception)

@@ -16,15 +16,23 @@ namespace GrainDb.Server.Backend;
 /// <summary>Strong keys through the node in this silo.</summary>
 internal sealed class NodeKeys(NodeAccess node) : IKeyBackend
 {
-    public async ValueTask<KeyRead> GetAsync(
-        ReadView view,
-        Key key,
-        string? asOf,
-        CancellationToken cancellationToken
-    ) => ToKeyRead(key, await ReadAsync("get", view, key, asOf, cancellationToken), view.KeepsBytes);
+    public ValueTask<KeyRead> GetAsync(ReadView view, Key key, string? asOf, CancellationToken cancellationToken)
+    {
+        // The state machines of a call would add a third to the time of a get at the leader.
+        if (
+            asOf is null
+            && view.Session is null
+            && node.MayCallDirectly
+            && !cancellationToken.IsCancellationRequested
+            && node.Keys.TryRead(view.Keyspace, key.Bytes) is { } atOnce
+        )
+            return new(ToKeyRead(key, atOnce, view.KeepsBytes));
+        return ReadAsync("get", view, key, asOf, cancellationToken);
+    }
 
     public async Task<bool> ExistsAsync(ReadView view, Key key, CancellationToken cancellationToken) =>
-        (await ReadAsync("exists", view, key, asOf: null, cancellationToken)).Found;
+        (await ReadAsync("exists", view with { KeepsBytes = false }, key, asOf: null, cancellationToken)).Row
+            is not null;
 
     public Task<WriteReply> WriteAsync(
         KeyChange change,
@@ -198,28 +206,28 @@ internal sealed class NodeKeys(NodeAccess node) : IKeyBackend
         CancellationToken cancellationToken
     ) => new NodeFeed(node, view, prefix).ReadAsync(from, cancellationToken);
 
-    private ValueTask<ReadResult> ReadAsync(
+    private ValueTask<KeyRead> ReadAsync(
         string operation,
         ReadView view,
         Key key,
         string? asOf,
         CancellationToken cancellationToken
     ) =>
-        node.CallHereAsync(
+        node.CallHereAsync<KeyRead>(
             new(operation, view.Keyspace, key),
-            (Node: node, View: view, Key: key, AsOf: asOf),
-            static async (asked, left, token) =>
+            async left =>
             {
-                var read = await asked.Node.Keys.ReadAsync(
-                    asked.View.Keyspace,
-                    ToBytes(asked.Key),
-                    AsOf.Parse(asked.AsOf, asked.Node.Time),
-                    ToConsistency(asked.View),
+                var snapshot = AsOf.Parse(asOf, node.Time);
+                var read = await node.Keys.ReadAsync(
+                    view.Keyspace,
+                    ToBytes(key),
+                    snapshot,
+                    ToConsistency(view),
                     left,
-                    token
+                    cancellationToken
                 );
-                Advance(asked.View.Session, read.OrThrow().ReadTimestamp);
-                return read;
+                Advance(view.Session, read.OrThrow().ReadTimestamp);
+                return ToKeyRead(key, read, view.KeepsBytes);
             },
             cancellationToken
         );

@@ -174,6 +174,8 @@ internal sealed class FakeStore : IKeyValueStore
             _stamps.Add(stamp.Key, (stamp.RequestHash, record));
     }
 
+    public ReadResult? TryRead(string keyspace, ReadOnlyMemory<byte> key) => null;
+
     public async ValueTask<ReadResult> ReadAsync(
         string keyspace,
         ReadOnlyMemory<byte> key,

@@ -157,7 +157,10 @@ internal sealed class KeyValueStore(
             IsRepetition = attempts.IsRepetition,
         };
 
-    public async ValueTask<ReadResult> ReadAsync(
+    public ReadResult? TryRead(string keyspace, ReadOnlyMemory<byte> key) =>
+        KeyLimits.Check(key) is null ? TryRead(keyspace, key, Timestamp.Zero, ReadConsistency.Linearizable) : null;
+
+    public ValueTask<ReadResult> ReadAsync(
         string keyspace,
         ReadOnlyMemory<byte> key,
         Timestamp asOf,
@@ -167,22 +170,39 @@ internal sealed class KeyValueStore(
     )
     {
         if (KeyLimits.Check(key) is { } invalid)
-            return ReadResult.Failed(invalid);
+            return new(ReadResult.Failed(invalid));
         consistency = ReadRouting.For(asOf, consistency);
+        return TryRead(keyspace, key, asOf, consistency) is { } atOnce
+            ? new(atOnce)
+            : RouteReadAsync(keyspace, key, asOf, consistency, timeout, cancellationToken);
+    }
 
+    private static RangeRead RequestOf(KeyRoute route, Timestamp asOf, ReadConsistency consistency) =>
+        new(route.RoutingKey, asOf, route.Range!.Generation) { Consistency = consistency };
+
+    /// <summary>A leader that can answer at once is the freshest and nearest replica of all, whatever is asked for.</summary>
+    private ReadResult? TryRead(string keyspace, ReadOnlyMemory<byte> key, Timestamp asOf, ReadConsistency consistency)
+    {
         var timing = router.Profiler.Begin(RangeRole.Leader, nameof(IKeyRange.ReadAsync));
-
-        // A leader that can answer at once is the freshest and nearest replica of all, whatever is asked for.
         if (
-            catalog.Current is { } view
-            && KeyRoute.Find(view, keyspace, key) is { Range: { } range } known
-            && host.FindLeader(range.Id)?.TryRead(RequestOf(known)) is { } atOnce
+            catalog.Current is not { } view
+            || KeyRoute.Find(view, keyspace, key) is not { Range: { } range } route
+            || host.FindLeader(range.Id)?.TryRead(RequestOf(route, asOf, consistency)) is not { } result
         )
-        {
-            timing.End();
-            return atOnce;
-        }
+            return null;
+        timing.End();
+        return result;
+    }
 
+    private async ValueTask<ReadResult> RouteReadAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        Timestamp asOf,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
         // The API leaves reads of a key in the thread that serves their socket.
         await nodes.LeaveSocketThreadAsync();
         return await router.RunAsync(
@@ -192,15 +212,12 @@ internal sealed class KeyValueStore(
                 var route = KeyRoute.Find(snapshot, keyspace, key);
                 return route.Failure is { } failure
                     ? new(ReadResult.Failed(failure))
-                    : routing.ReadAsync(route.Range!, RequestOf(route));
+                    : routing.ReadAsync(route.Range!, RequestOf(route, asOf, consistency));
             },
             timeout,
             cancellationToken,
             snapshot => [KeyRoute.Find(snapshot, keyspace, key).Range]
         );
-
-        RangeRead RequestOf(KeyRoute route) =>
-            new(route.RoutingKey, asOf, route.Range!.Generation) { Consistency = consistency };
     }
 
     public ValueTask<HistoryResult> HistoryAsync(
