@@ -43,7 +43,7 @@ start_azurite() {
 start_relay() { # sets $relay to its address. It stands before $store
     [ -d "$scratch/relay" ] || build_relay
     [ -z "${pids[relay]:-}" ] || crash relay
-    start relay "$scratch/relay/bin/Debug/net10.0/relay" "$store" "${GRAINDB_FIRST_SEED:-1}"
+    start relay "$scratch/relay/bin/Debug/net11.0/relay" "$store" "${GRAINDB_FIRST_SEED:-1}"
     await relay 'listens at '
     relay=$(cut -d ' ' -f 3 "$scratch/relay.log")
 }
@@ -55,7 +55,7 @@ build_relay() {
     cat >"$scratch/relay/relay.csproj" <<END
 <Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
   </PropertyGroup>

@@ -84,7 +84,7 @@ esac
 
 # ---- the records
 
-graindb=${GRAINDB_BINARY:-$repository/src/Silo/bin/Debug/net10.0/graindb}
+graindb=${GRAINDB_BINARY:-$repository/src/Silo/bin/Debug/net11.0/graindb}
 if [ -z "${GRAINDB_BINARY:-}" ] && [ ! -x "$graindb" ]; then
     dotnet build "$repository/src/Silo" --nologo -v quiet || fail 1 "src/Silo does not build"
 fi

@@ -22,7 +22,7 @@ http_base=${GRAINDB_HTTP_BASE:-8080}
 silo_base=${GRAINDB_SILO_BASE:-11110}
 gateway_base=${GRAINDB_GATEWAY_BASE:-30000}
 ready_seconds=${GRAINDB_READY_SECONDS:-60}
-binary=${GRAINDB_BINARY:-$repository/src/Silo/bin/Release/net10.0/graindb}
+binary=${GRAINDB_BINARY:-$repository/src/Silo/bin/Release/net11.0/graindb}
 max_nodes=9
 stop_seconds=20
 

@@ -8,8 +8,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$root/.ci/pages.sh"
 
 load_seconds=8 # a load fails if nothing gets through in its time, and a busy machine can stand still for five seconds
-graindb=$root/src/Silo/bin/Debug/net10.0/graindb
-loadtool=$root/test/Tools/LoadTool/bin/Debug/net10.0/loadtool
+graindb=$root/src/Silo/bin/Debug/net11.0/graindb
+loadtool=$root/test/Tools/LoadTool/bin/Debug/net11.0/loadtool
 tried=0
 
 try() { # what command...

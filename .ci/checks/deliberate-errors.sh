@@ -10,7 +10,7 @@ trap 'rm -f "$assembly"' EXIT
 check() {
     local project=$1 package
     shift
-    grep -q DeliberateError "$(dirname "${BASH_SOURCE[0]}")/../../src/$project/bin/Debug/net10.0/GrainDb.$project.dll"
+    grep -q DeliberateError "$(dirname "${BASH_SOURCE[0]}")/../../src/$project/bin/Debug/net11.0/GrainDb.$project.dll"
     for package; do
         unzip -p "$package" "*/GrainDb.$project.dll" >"$assembly"
         if grep -q DeliberateError "$assembly"; then echo "$package can make deliberate errors"; exit 1; fi

@@ -26,7 +26,7 @@ addresses+="; s|localhost:5100|127.0.0.1:$port|g"
 take_port
 addresses+="; s|siloPort: 11201|siloPort: $port|"
 addresses+="; s|UseLocalhostClustering()|UseLocalhostClustering($port, gatewayPort: 0)|"
-export PATH=$root/src/Silo/bin/Debug/net10.0:$PATH GRAINDB_ENDPOINT=$database
+export PATH=$root/src/Silo/bin/Debug/net11.0:$PATH GRAINDB_ENDPOINT=$database
 
 name_of() { echo "page_${1//[^a-zA-Z0-9]/_}"; }
 
@@ -40,7 +40,7 @@ build() { # one program for all pages, whose argument chooses the page
     done >Program.cs
     {
         echo '<Project Sdk="Microsoft.NET.Sdk.Web"><PropertyGroup>'
-        echo '<TargetFramework>net10.0</TargetFramework><Nullable>enable</Nullable>'
+        echo '<TargetFramework>net11.0</TargetFramework><Nullable>enable</Nullable>'
         echo '<ImplicitUsings>enable</ImplicitUsings><TreatWarningsAsErrors>true</TreatWarningsAsErrors>'
         echo '<InvariantGlobalization>true</InvariantGlobalization><NuGetAudit>false</NuGetAudit>'
         echo '<RunAnalyzers>false</RunAnalyzers><StaticWebAssetsEnabled>false</StaticWebAssetsEnabled>'
@@ -74,7 +74,7 @@ run() { # the examples of $page
     [ "${options[0]:-}" != --config ] || code_of "$page" json >"${options[1]}"
     restart_database graindb "${options[@]}"
     run_commands "$page" "$(<"$files.before")"
-    timeout "$hanging_seconds" "$scratch/examples/bin/Debug/net10.0/examples" "$page" \
+    timeout "$hanging_seconds" "$scratch/examples/bin/Debug/net11.0/examples" "$page" \
         >"$scratch/program.log" 2>&1 </dev/null || fail "$page: the program failed"
     has_printed "$files.prints"
     run_commands "$page" "$(<"$files.after")"

@@ -100,7 +100,7 @@ dotnet build --no-restore -warnaserror
 start_database graindb
 instance() { # options...: each has a home of its own, where ASP.NET would otherwise keep the keys
     HOME=$(mktemp -d -p "$scratch") ConnectionStrings__graindb=$database Logging__LogLevel__Default=None \
-        timeout "$hanging_seconds" bin/Debug/net10.0/keys "$@"
+        timeout "$hanging_seconds" bin/Debug/net11.0/keys "$@"
 }
 cookie=$(instance) || fail "the example of GrainDb.DataProtection failed"
 expect "the cookie of another instance" tea "$(instance "cookie=$cookie")"
@@ -136,7 +136,7 @@ echo "--- GrainDb.Server beside Swashbuckle, after $SECONDS s"
 
 echo "--- GrainDb.Orleans, after $SECONDS s"
 visit() { # number
-    start door "bin/Debug/net10.0/$(basename "$PWD")"
+    start door "bin/Debug/net11.0/$(basename "$PWD")"
     await door "visit $1"
     await door 'door closed'
     crash door
@@ -171,7 +171,7 @@ start_database graindb
 take_port
 cp "$root/.ci/checks/lowest-orleans-program.cs.txt" Program.cs
 dotnet build --no-restore -warnaserror
-timeout "$hanging_seconds" bin/Debug/net10.0/bell "$database" "$port" || fail "the bell fails on Orleans $lowest"
+timeout "$hanging_seconds" bin/Debug/net11.0/bell "$database" "$port" || fail "the bell fails on Orleans $lowest"
 stop database
 start_database graindb
 take_port
@@ -184,10 +184,10 @@ blocks GrainDb.Orleans.Streaming csharp 'text ~ /^builder/' >setup.txt
 blocks GrainDb.Orleans.Streaming csharp 'text ~ /^(using|public|.Generate)/' |
     sed -e "s/11201/$port/" -e '/^builder.Logging/r setup.txt' -e '/PayAsync(30)/r steps.txt' >Program.cs
 dotnet build --no-restore -warnaserror
-start streams bin/Debug/net10.0/bell
+start streams bin/Debug/net11.0/bell
 while IFS= read -r line; do await streams "$line"; done < <(sed -n 's|.*// prints: ||p' Program.cs)
 stop streams
-start streams bin/Debug/net10.0/bell # its grains now have a token and a subscription
+start streams bin/Debug/net11.0/bell # its grains now have a token and a subscription
 await streams 'the sum of 8 is 12'
 await streams 'showing 50'
 stop streams
@@ -200,7 +200,7 @@ blocks GrainDb.Orleans.EventSourcing csharp 'text ~ /CreateApplicationBuilder/' 
 dotnet build --no-restore -warnaserror
 for sum in 10 20; do
     expect "the README's journaled grain" "balance $sum" \
-        "$(timeout "$hanging_seconds" bin/Debug/net10.0/bell | grep balance)"
+        "$(timeout "$hanging_seconds" bin/Debug/net11.0/bell | grep balance)"
 done
 stop database
 
@@ -215,7 +215,7 @@ blocks GrainDb.Aspire.Hosting xml 'text ~ /Sdk.Web/' >Silo/Silo.csproj
 blocks GrainDb.Aspire.Hosting csharp 'text ~ /WebApplication/' >Silo/Program.cs
 type_in GrainDb.Aspire.Hosting dotnet
 for run in 1 2; do
-    start_apphost AppHost/bin/Debug/net10.0/AppHost
+    start_apphost AppHost/bin/Debug/net11.0/AppHost
     await_page apphost "$house" 'the door is open'
     expect "the visits in run $run of the AppHost" "$run" "$(curl -sS -m "$hanging_seconds" -X POST "$house/visits")"
     await_page apphost "$dashboard/api/telemetry/resources" '"name":"db"[^}]*"hasTraces":true,"hasMetrics":true'
@@ -229,7 +229,7 @@ sed -i '/Aspire.Hosting.Orleans/{p;s/Orleans/Testing/}; /ProjectReference/d' App
 cp "$root/.ci/checks/aspire-program.cs.txt" Program.cs
 dotnet build -warnaserror -p:RestoreAdditionalProjectSources="$ARTIFACTS"
 take_port
-start_apphost bin/Debug/net10.0/AppHost "$port"
+start_apphost bin/Debug/net11.0/AppHost "$port"
 await apphost 'all as expected'
 wait "${pids[apphost]}"
 
@@ -262,7 +262,7 @@ start_saving_silo() { # package
             sed -n 's/StopAsync/WaitForShutdownAsync/; /^using var host/,$p'
     } >Program.cs
     dotnet build --no-restore -warnaserror
-    start shop bin/Debug/net10.0/shop GrainDb:Node=a GrainDb:DataDirectory=data GrainDb:Bootstrap:0=a
+    start shop bin/Debug/net11.0/shop GrainDb:Node=a GrainDb:DataDirectory=data GrainDb:Bootstrap:0=a
     await shop '7 left'
     # A backup's name has the time at which it began, so those after this name have the key.
     after=shop%2Fauto-$(date -u -d '1 second' +%Y%m%dT%H%M%S)

@@ -6,7 +6,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$root/.ci/programs.sh"
 
 start_sample() { # name sample settings...
-    start "$1" "$root/samples/$2/bin/Debug/net10.0/$2" --contentRoot "$root/samples/$2" \
+    start "$1" "$root/samples/$2/bin/Debug/net11.0/$2" --contentRoot "$root/samples/$2" \
         --urls http://127.0.0.1:0 "${@:3}"
     await "$1" 'Application started'
 }
@@ -53,7 +53,7 @@ expect "the stock after both" '{"item":"pear","left":81}' "$(ask -X POST "$two/s
 stop shop2
 stop shop1
 
-start_database "$root/src/Silo/bin/Debug/net10.0/graindb"
+start_database "$root/src/Silo/bin/Debug/net11.0/graindb"
 export ConnectionStrings__graindb="$database;Timeout=60"
 
 start_sample limiter1 RateLimiter --Window 01:00:00
@@ -103,7 +103,7 @@ confine_aspire
 dotnet build "$root/samples/Auction.AppHost" # the solution leaves it out
 take_port
 lot=http://localhost:$port/lots/clock
-apphost=("$root/samples/Auction.AppHost/bin/Debug/net10.0/Auction.AppHost" --Port "$port" --DataDirectory "$PWD/lots")
+apphost=("$root/samples/Auction.AppHost/bin/Debug/net11.0/Auction.AppHost" --Port "$port" --DataDirectory "$PWD/lots")
 start_apphost "${apphost[@]}"
 await_page apphost "$lot" '"bids":\[\]'
 ask --fail --retry 60 --retry-delay 1 --retry-all-errors -X PUT "$lot?seconds=3600" # the other silo may still start

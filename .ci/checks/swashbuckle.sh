@@ -16,7 +16,7 @@ build() { # references...
     cat >shop.csproj <<END
 <Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
   </PropertyGroup>
   <ItemGroup>$(reference GrainDb.Server "$version") $(reference GrainDb.Testing "$version") $*</ItemGroup>
@@ -31,7 +31,7 @@ works_with() { # references...
     build "$@" || fail "the application does not build"
     for host in silo api; do
         take_ports 3
-        timeout "$hanging_seconds" bin/Debug/net10.0/shop "$port" "$(mktemp -d -p "$scratch")" $host \
+        timeout "$hanging_seconds" bin/Debug/net11.0/shop "$port" "$(mktemp -d -p "$scratch")" $host \
             >"$scratch/shop.log" 2>&1 || fail "the application failed as $host"
         grep -x 'all as expected' "$scratch/shop.log" || fail "the application did not reach its end as $host"
     done

@@ -28,12 +28,12 @@ eval "$(code_of $page bash 'Start three nodes')" >nodes.log 2>&1
 pids[nodes]=$!
 await nodes 'graindb ready ' 3
 
-start shop shop/bin/Debug/net10.0/shop
+start shop shop/bin/Debug/net11.0/shop
 await shop 'Now listening'
 follow $page "Keep a grain's state"
 follow $page 'Change two keys in a transaction'
 stop shop
-start shop shop/bin/Debug/net10.0/shop
+start shop shop/bin/Debug/net11.0/shop
 await shop 'Now listening'
 follow $page 'Find grains with a query'
 follow $page 'Check out with a saga'

@@ -18,7 +18,7 @@ addresses="s|CLONE/artifacts|\$ARTIFACTS|; s|CLONE|\$root|; s|localhost:5000|$tr
 
 start_tracker() { # [folder address]
     local name=${1:-tracker}
-    start "$name" "$name/bin/Debug/net10.0/tracker" --contentRoot "$scratch/$name" --urls "http://${2:-$tracker}" \
+    start "$name" "$name/bin/Debug/net11.0/tracker" --contentRoot "$scratch/$name" --urls "http://${2:-$tracker}" \
         --ConnectionStrings:graindb "$database;Timeout=60"
     await "$name" 'Now listening'
 }

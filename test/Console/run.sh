@@ -17,7 +17,7 @@ npm ci --silent || { echo "Playwright cannot be installed"; exit 77; }
 if [ -z "${GRAINDB_PROGRAM:-}" ]; then
     command -v dotnet >/dev/null || { echo "no dotnet; install it, or set GRAINDB_PROGRAM"; exit 77; }
     dotnet build ../../src/Silo --verbosity quiet || { echo "0 passed, 1 failed"; exit 1; }
-    GRAINDB_PROGRAM=$PWD/../../src/Silo/bin/Debug/net10.0/graindb
+    GRAINDB_PROGRAM=$PWD/../../src/Silo/bin/Debug/net11.0/graindb
 fi
 command -v "$GRAINDB_PROGRAM" >/dev/null || { echo "GRAINDB_PROGRAM names no program: $GRAINDB_PROGRAM"; exit 77; }
 export CHROMIUM GRAINDB_PROGRAM

@@ -11,7 +11,7 @@
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-built=bin/${CONFIGURATION:-Release}/net10.0
+built=bin/${CONFIGURATION:-Release}/net11.0
 benchmarks=$repository/test/Tools/Benchmarks/$built/GrainDb.Benchmarks
 base=${BASE_PORT:-28100}
 # shellcheck source=test/Measure/compare/peers.sh

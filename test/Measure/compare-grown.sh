@@ -29,7 +29,7 @@ set -euo pipefail
 shopt -s inherit_errexit
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-built=bin/${CONFIGURATION:-Release}/net10.0
+built=bin/${CONFIGURATION:-Release}/net11.0
 program=${BINARY:-$repository/src/Silo/$built/graindb}
 : "${ROWS:=5000000}" "${BOUND:=600}" "${MEGABYTES:=1024}" "${BASE_PORT:=28200}"
 declare -A port=([graindb]=$BASE_PORT)

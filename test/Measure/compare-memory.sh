@@ -13,7 +13,7 @@ set -euo pipefail
 shopt -s inherit_errexit
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-built=bin/${CONFIGURATION:-Release}/net10.0
+built=bin/${CONFIGURATION:-Release}/net11.0
 loadtool=$repository/test/Tools/LoadTool/$built/loadtool
 : "${BASE_PORT:=28100}" "${KEYS:=1200000}" "${MEGABYTES:=32}"
 all_keys=100000000 # so many that nearly every put is of a new one

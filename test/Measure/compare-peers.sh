@@ -24,7 +24,7 @@ set -euo pipefail
 shopt -s inherit_errexit
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-built=bin/${CONFIGURATION:-Release}/net10.0
+built=bin/${CONFIGURATION:-Release}/net11.0
 base=${BASE_PORT:-28000}
 export KEYS=${KEYS:-20000}
 known="get scan get:64 get:512 put put:64 put:512 lone tail spread hashed eventual transfer contended orders"

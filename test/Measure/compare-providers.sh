@@ -23,8 +23,8 @@ if [ $# != 1 ] || [ ! -d "$1" ]; then
     exit 2
 fi
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-graindb=$repository/src/Silo/bin/${CONFIGURATION:-Release}/net10.0/graindb
-app=$repository/test/Tools/OrleansApp/bin/${CONFIGURATION:-Release}/net10.0/GrainDb.OrleansApp
+graindb=$repository/src/Silo/bin/${CONFIGURATION:-Release}/net11.0/graindb
+app=$repository/test/Tools/OrleansApp/bin/${CONFIGURATION:-Release}/net11.0/GrainDb.OrleansApp
 base=${BASE_PORT:-28800}
 [ -z "${EVENTS:-}" ] || : "${SIDES:=postgres graindb own}" "${ROUNDS:=3}" "${SECS:=2}" "${WARM:=4}"
 read -ra sides <<<"${SIDES:-postgres graindb own redis}"

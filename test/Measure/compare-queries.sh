@@ -10,7 +10,7 @@ set -euo pipefail
 shopt -s inherit_errexit
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-program=${BINARY:-$repository/src/Silo/bin/${CONFIGURATION:-Release}/net10.0/graindb}
+program=${BINARY:-$repository/src/Silo/bin/${CONFIGURATION:-Release}/net11.0/graindb}
 base=${BASE_PORT:-28000}
 declare -A size=([large]=${KEYS:-1000000} [small]=$((${KEYS:-1000000} / 10)))
 # shellcheck source=test/Measure/compare/peers.sh

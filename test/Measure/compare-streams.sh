@@ -23,7 +23,7 @@ cp "$repository/test/Measure/compare/streams.cs.txt" "$scratch/source/Program.cs
 cat >"$scratch/source/streams.csproj" <<END
 <Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <ServerGarbageCollection>false</ServerGarbageCollection>
     <InvariantGlobalization>true</InvariantGlobalization>
@@ -40,11 +40,11 @@ cat >"$scratch/source/streams.csproj" <<END
 END
 dotnet build "$scratch/source" -c Release -o "$scratch/release" -v quiet >&2
 cp -r "$scratch/release" "$scratch/today"
-cp "$repository"/src/Streaming/bin/Debug/net10.0/GrainDb.{Client,Orleans,Orleans.Streaming}.dll "$scratch/today"
+cp "$repository"/src/Streaming/bin/Debug/net11.0/GrainDb.{Client,Orleans,Orleans.Streaming}.dll "$scratch/today"
 
 ask() { curl -fsS --max-time 300 "http://127.0.0.1:${port[$1]}/$2"; }
 
-start db "$repository/src/Silo/bin/Debug/net10.0/graindb" --nodes 1 --data "$scratch/db" --http "http://127.0.0.1:$base"
+start db "$repository/src/Silo/bin/Debug/net11.0/graindb" --nodes 1 --data "$scratch/db" --http "http://127.0.0.1:$base"
 await curl -fs "http://127.0.0.1:$base/health/ready"
 for side in release today; do
     start "$side" env -C "$scratch/$side" ./streams "http://127.0.0.1:$base" "${port[$side]}" $((port[$side] + 1))

@@ -27,7 +27,7 @@ set -euo pipefail
 shopt -s inherit_errexit
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-built=bin/${CONFIGURATION:-Release}/net10.0
+built=bin/${CONFIGURATION:-Release}/net11.0
 base=${BASE_PORT:-28100}
 declare -A work=([delegate]="delegate many" [busy]="delegate few" [named]="named few" [lone]="delegate many"
     [transfer]="transfer many" [contended]="transfer few" [tpcb]="tpcb -" [local]="delegate whole"

@@ -9,7 +9,7 @@
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-built=bin/${CONFIGURATION:-Release}/net10.0
+built=bin/${CONFIGURATION:-Release}/net11.0
 url=http://127.0.0.1:${BASE_PORT:-28900}
 # shellcheck source=test/Measure/compare/peers.sh
 . "$repository/test/Measure/compare/peers.sh"

@@ -18,7 +18,7 @@ rate=${RATE:-1000}
 base=${BASE_PORT:-28300}
 patience=600
 keyspace=joined
-loadtool=$repository/test/Tools/LoadTool/bin/Release/net10.0/loadtool
+loadtool=$repository/test/Tools/LoadTool/bin/Release/net11.0/loadtool
 
 [ $# = 0 ] || { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2; exit 2; }
 say() { printf '%s\n' "$*"; }

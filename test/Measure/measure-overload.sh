@@ -17,7 +17,7 @@ set -euo pipefail
 shopt -s inherit_errexit
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-built=bin/${CONFIGURATION:-Release}/net10.0
+built=bin/${CONFIGURATION:-Release}/net11.0
 program=${BINARY:-$repository/src/Silo/$built/graindb}
 : "${BASE_PORT:=28700}" "${SECS:=10}" "${WARM:=30}"
 # shellcheck disable=SC2034 # peers.sh reads it

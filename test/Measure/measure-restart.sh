@@ -27,7 +27,7 @@ read -ra killed <<<"${KILL:-1 2 3}"
 base=${BASE_PORT:-28200}
 patience=60
 keyspace=restart
-loadtool=$repository/test/Tools/LoadTool/bin/${CONFIGURATION:-Release}/net10.0/loadtool
+loadtool=$repository/test/Tools/LoadTool/bin/${CONFIGURATION:-Release}/net11.0/loadtool
 
 [ $# = 0 ] || { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2; exit 2; }
 say() { printf '%s\n' "$*"; }
@@ -98,7 +98,7 @@ last() { cat "$@" | sort -g | tail -n 1; }
 filled=
 [ ! -f "$GRAINDB_DATA/run/nodes" ] || filled=yes
 runtime=linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
-export GRAINDB_BINARY=${BINARY:-$repository/src/Silo/bin/Release/net10.0/$runtime/publish/graindb}
+export GRAINDB_BINARY=${BINARY:-$repository/src/Silo/bin/Release/net11.0/$runtime/publish/graindb}
 say "building"
 build() { dotnet "$@" --nologo -v quiet >"$scratch/build" 2>&1 || { cat "$scratch/build"; fail "the build failed"; }; }
 build build "$repository/test/Tools/LoadTool" -c "${CONFIGURATION:-Release}"

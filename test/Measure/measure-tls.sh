@@ -2,7 +2,7 @@
 # What TLS and API keys cost: puts and gets of 64 clients, on a closed and on an open cluster of three processes, in
 # turn.
 #
-#   BINARY=src/Silo/bin/Debug/net10.0/graindb test/Measure/measure-tls.sh
+#   BINARY=src/Silo/bin/Debug/net11.0/graindb test/Measure/measure-tls.sh
 #
 # The closed cluster has its own membership, TLS between nodes, HTTPS and keys. The open one has a directory for its
 # membership, and none of that. The keys are in one range, and clients ask its leader. Each load runs in rounds of

@@ -31,7 +31,7 @@ PATH=$PWD/node_modules/.bin:$PATH
 try "@hey-api/openapi-ts generates a client" openapi-ts
 try "openapi-typescript generates types" openapi-typescript openapi.json -o schema.d.ts
 try "the programs compile" tsc
-start_database "$root/src/Silo/bin/Debug/net10.0/graindb"
+start_database "$root/src/Silo/bin/Debug/net11.0/graindb"
 export GRAINDB_ENDPOINT=$database
 unset GRAINDB_KEY
 try "the client with validation" timeout "$hanging_seconds" tsx validated.ts

@@ -3,7 +3,7 @@
 # `tests.sh Engine.Tests -class '*Wal*'`. Needs Linux (wine.sh). The last line is `N passed, N failed`.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-built=$here/../${1:?name a test project}/bin/Debug/net10.0
+built=$here/../${1:?name a test project}/bin/Debug/net11.0
 copy=$(mktemp -d "$built-wine-XXXX") # in the clone, because some tests read its files
 trap 'rm -rf "$copy"' EXIT
 cp -al "$built/." "$copy"

@@ -19,7 +19,7 @@ trap 'rm -f "$share"; clean_up' EXIT
 
 if [[ $program == *.nupkg ]]; then
     unzip -q "$program" 'tools/*'
-    program=$scratch/tools/net10.0/any/graindb.dll
+    program=$scratch/tools/net11.0/any/graindb.dll
 fi
 take_port
 database=http://127.0.0.1:$port
@@ -148,7 +148,7 @@ puts_and_met_opener() {
 check_open_files() {
     local puts=0 key
     create_keyspace opened
-    start opener "$wine" run "$root/test/Tools/FileOpener/bin/Debug/net10.0/GrainDb.FileOpener.dll" \
+    start opener "$wine" run "$root/test/Tools/FileOpener/bin/Debug/net11.0/GrainDb.FileOpener.dll" \
         "data/node1/ranges/$range"
     await opener 'opened '
     repeat_until "the opening of a new segment" puts_and_met_opener

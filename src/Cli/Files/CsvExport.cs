@@ -1,10 +1,8 @@
 using System.Buffers;
 using System.Buffers.Text;
-using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
 using CsvHelper;
-using CsvHelper.Configuration;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 
@@ -26,15 +24,8 @@ internal sealed class CsvExport : IDisposable
     public CsvExport(Stream stream, string delimiter)
     {
         // Excel needs the byte-order mark to read UTF-8.
-        var text = new StreamWriter(stream, new UTF8Encoding(encoderShouldEmitUTF8Identifier: true), leaveOpen: true);
-        _csv = new CsvWriter(
-            text,
-            new CsvConfiguration(CultureInfo.InvariantCulture)
-            {
-                Delimiter = delimiter,
-                ShouldQuote = cell => cell.Field.AsSpan().ContainsAny(NeedQuotes),
-            }
-        );
+        var options = new CsvWriterOptions { Separator = delimiter[0], WriteByteOrderMark = true };
+        _csv = CsvWriter.Create(stream, options, leaveOpen: true);
         WriteCells([.. Columns]);
     }
 
@@ -62,7 +53,10 @@ internal sealed class CsvExport : IDisposable
     private void WriteCells(params ReadOnlySpan<string> cells)
     {
         foreach (var cell in cells)
-            _csv.WriteField(FormulaGuard.Add(cell));
-        _csv.NextRecord();
+        {
+            var quoting = cell.ContainsAny(NeedQuotes) ? CsvQuoting.Always : CsvQuoting.WhenNeeded;
+            _csv.WriteField(FormulaGuard.Add(cell), quoting);
+        }
+        _csv.EndRecord();
     }
 }

@@ -240,7 +240,7 @@ public sealed class BadDayTests : BucketTestBase
 
         private GrainDbProcess StartSilo(params string[] settings) =>
             GrainDbProcess.StartThrough(
-                [Path.Combine(Repository.Root, "test/Tools/OrleansApp/bin/Debug/net10.0/GrainDb.OrleansApp")],
+                [Path.Combine(Repository.Root, "test/Tools/OrleansApp/bin/Debug/net11.0/GrainDb.OrleansApp")],
                 _directory.Path,
                 _variables,
                 [$"SiloPort={TestPorts.Take()}", $"Urls={_application}", "Faults=true", .. settings]

@@ -53,7 +53,7 @@ public abstract class ReleaseWithRunsTests(ReleaseData data) : LaterReleaseDataT
 
     private protected GrainDbProcess StartSilo(string url, params string[] settings) =>
         GrainDbProcess.StartThrough(
-            [Path.Combine(Repository.Root, "test/Tools/OrleansApp/bin/Debug/net10.0/GrainDb.OrleansApp")],
+            [Path.Combine(Repository.Root, "test/Tools/OrleansApp/bin/Debug/net11.0/GrainDb.OrleansApp")],
             Data.Archive["."],
             new Dictionary<string, string>(),
             [

@@ -454,7 +454,7 @@ write_reservation() {
     mkdir reserve
     cat >reserve/reserve.csproj <<END
 <Project Sdk="Microsoft.NET.Sdk.Web">
-  <PropertyGroup><TargetFramework>net10.0</TargetFramework><UseAppHost>false</UseAppHost></PropertyGroup>
+  <PropertyGroup><TargetFramework>net11.0</TargetFramework><UseAppHost>false</UseAppHost></PropertyGroup>
   <ItemGroup><Reference Include="$(dirname "$graindb")/GrainDb.Client.dll" /></ItemGroup>
 </Project>
 END
@@ -479,7 +479,7 @@ write_protection_and_reserved_key() {
     cat >protect/GrainDb.DataProtection.csproj <<END
 <Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework><UseAppHost>false</UseAppHost>
+    <TargetFramework>net11.0</TargetFramework><UseAppHost>false</UseAppHost>
     <ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable>
   </PropertyGroup>
   <ItemGroup><Reference Include="$(dirname "$graindb")/GrainDb.Client.dll" /></ItemGroup>
