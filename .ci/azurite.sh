@@ -6,6 +6,5 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 command -v npm >/dev/null || { echo "no Node.js with npm"; exit 77; }
 
-# Later versions need a newer Node.js than the other checks do.
-installed=$(cached azurite npm install --prefix . --ignore-scripts --no-audit --no-fund --loglevel error azurite@3.35.0)
+installed=$(cached azurite npm install --prefix . --ignore-scripts --no-audit --no-fund --loglevel error azurite@3.38.0)
 echo "$installed/node_modules/.bin/azurite-blob"

@@ -13,9 +13,12 @@ if [ ! -d "$kept" ]; then
     scratch=$(mktemp -d) # outside the checkout, whose build settings must not apply
     trap 'rm -rf "$scratch" "$kept.partial"' EXIT
     git archive "$1" | tar -x -C "$scratch"
-    dotnet build "$scratch/$project" -p:RunAnalyzers=false -p:SourceRevisionId="$(git rev-parse "$1")"
+    # A release may be older than the installed .NET. Then today's SDK builds it, and today's runtime runs it.
+    cp global.json "$scratch"
+    dotnet build "$scratch/$project" -p:RunAnalyzers=false -p:SourceRevisionId="$(git rev-parse "$1")" \
+        -p:RollForward=Major -p:RestoreLockedMode=false -p:TreatWarningsAsErrors=false
     mkdir -p "$kept.partial"
-    cp -r "$scratch/$project/bin/Debug/net10.0/." "$kept.partial"
+    cp -r "$scratch/$project/bin/Debug/"net*/. "$kept.partial"
     mv "$kept.partial" "$kept"
 fi
 echo "$kept/$program"

@@ -4,7 +4,7 @@ namespace GrainDb.Cli.Files;
 
 /// <summary>
 /// Splits text into records by RFC 4180, with any line ends. A quote inside a plain cell, as in <c>5" disk</c>, is
-/// text. CsvHelper does not tell which spaces stood outside quotes, and misses some open quotes at the end of a file.
+/// text. CsvHelper does not tell which spaces stood outside quotes.
 /// </summary>
 /// <param name="text">At the beginning of a record.</param>
 /// <param name="line">The line at which <paramref name="text"/> stands.</param>

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using GrainDb.Cli.Running;
-using GrainDb.Client;
 using GrainDb.Client.Remote;
 
 namespace GrainDb.Cli.Sagas;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using GrainDb.Cli.Running;
-using GrainDb.Client;
 using GrainDb.Client.Remote;
 
 namespace GrainDb.Cli.Sagas;

@@ -138,16 +138,12 @@ internal static class Contract
         if (described.GetPropertyCount() == 0)
             return [];
         var schema = Schemas.GetOrAdd(described.GetRawText(), text =>
-            JsonSchema.FromText(Close(JsonElement.Parse(text)).ToJsonString())
+            JsonSchema.FromText(Close(JsonElement.Parse(text)).ToJsonString(), new() { Dialect = Dialect.Draft202012 })
         );
-        var value = JsonNode.Parse(json, documentOptions: new() { MaxDepth = 1000 });
+        var value = JsonElement.Parse(json, new() { MaxDepth = 1000 });
         lock (Evaluating)
         {
-            var options = new EvaluationOptions
-            {
-                EvaluateAs = SpecVersion.Draft202012,
-                RequireFormatValidation = true,
-            };
+            var options = new EvaluationOptions { RequireFormatValidation = true };
             if (schema.Evaluate(value, options).IsValid)
                 return [];
             options.OutputFormat = OutputFormat.Hierarchical;
@@ -158,9 +154,9 @@ internal static class Contract
     private static IEnumerable<string> ErrorsOf(EvaluationResults results) =>
         results.IsValid
             ? []
-            : (results.Errors?.Values ?? [])
-                .Select(error => $"#{results.InstanceLocation}: {error}")
-                .Concat(results.Details.SelectMany(ErrorsOf));
+            : (results.Errors ?? [])
+                .Select(error => $"#{results.InstanceLocation}: {error.Value}")
+                .Concat((results.Details ?? []).SelectMany(ErrorsOf));
 
     /// <summary>Copies a schema with the components that it uses, and forbids members that it does not name.</summary>
     private static JsonObject Close(JsonElement schema)

@@ -94,7 +94,7 @@ internal sealed class RouteDocsTransformer(params JsonSerializerContext[] writer
     private static void AddErrors(
         OpenApiResponses responses,
         IEnumerable<ErrorCode> codes,
-        Dictionary<string, OpenApiMediaType> problem
+        Dictionary<string, IOpenApiMediaType> problem
     )
     {
         var byStatus = codes
@@ -143,12 +143,12 @@ internal sealed class RouteDocsTransformer(params JsonSerializerContext[] writer
         };
     }
 
-    private static async Task<Dictionary<string, OpenApiMediaType>> ContentOfAsync(
+    private static async Task<Dictionary<string, IOpenApiMediaType>> ContentOfAsync(
         ContentDoc[] docs,
         BodySchemas schemas
     )
     {
-        var content = new Dictionary<string, OpenApiMediaType>(StringComparer.Ordinal);
+        var content = new Dictionary<string, IOpenApiMediaType>(StringComparer.Ordinal);
         foreach (var doc in docs)
             content[doc.MediaType] = new OpenApiMediaType
             {
