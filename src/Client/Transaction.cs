@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using GrainDb.Client.Core;
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Core.Unique;

@@ -7,7 +7,7 @@ namespace GrainDb.Engine;
 /// An allocation failed. That says nothing about the files. But a record may be half applied, so the replica gives up
 /// its state and is opened again, with its log, its vote and its id.
 /// </summary>
-public static class OutOfMemory
+internal static class OutOfMemory
 {
     /// <summary>Why such a replica is not usable. A constant, because no memory may be left for a text.</summary>
     public const string Reason = "the node ran out of memory";

@@ -7,7 +7,6 @@ using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wiring;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Transactions;

@@ -27,14 +27,13 @@ using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Runtime.Hosting;
 
-namespace GrainDb.Grains.Hosting;
+namespace GrainDb.Grains;
 
 /// <summary>Adds a GrainDb node to a silo.</summary>
-public static class GrainDbNode
+internal static class GrainDbNode
 {
     /// <summary>Services of sagas that every node has; a configured one must have another name.</summary>
     public static IReadOnlyList<string> BuiltInServices { get; } =

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Membership.Leading;

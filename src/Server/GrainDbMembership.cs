@@ -1,7 +1,7 @@
 using System.Net;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;
 using GrainDb.Server;

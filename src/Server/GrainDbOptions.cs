@@ -1,6 +1,6 @@
 using System.Net;
 using GrainDb.Engine.Backups;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Membership;
 using static GrainDb.Membership.Starting.NodeAddressing;
 

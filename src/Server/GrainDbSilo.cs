@@ -1,5 +1,5 @@
 using GrainDb.Client;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains;
 using GrainDb.Grains.Node;
 using GrainDb.Providers.Rows;
 using GrainDb.Server.Backend;

@@ -1,5 +1,5 @@
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains;
 using GrainDb.Grains.Sagas;
 using GrainDb.Server.Steps;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,5 +1,5 @@
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 
 namespace GrainDb.Testing;
 

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Placement.Links;
 using GrainDb.Interfaces.Nodes;
@@ -381,7 +381,9 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     private static Task<string?> WhyNotReadyAsync(ClusterNode node) =>
-        node.Silo.ServiceProvider.GetRequiredService<IClusterView>().GetReadinessAsync(readsSuffice: false, CancellationToken.None);
+        node
+            .Silo.ServiceProvider.GetRequiredService<IClusterView>()
+            .GetReadinessAsync(readsSuffice: false, CancellationToken.None);
 
     private static async Task<bool> ReachesAsync(ClusterNode node, ClusterNode other)
     {
@@ -552,7 +554,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Calls the application's <see cref="GrainDbOptions.OnLost"/>. This comes last, because Orleans' test host adds a
+    /// Calls the application's <see cref="Server.GrainDbOptions.OnLost"/>. This comes last, because Orleans' test host adds a
     /// handler of fatal errors after the application's code. A killed process reports nothing.
     /// </summary>
     private static void ReportLoss(IServiceCollection services)

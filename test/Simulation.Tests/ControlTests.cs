@@ -1,5 +1,5 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Simulation.Control;

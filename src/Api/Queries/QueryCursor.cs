@@ -105,10 +105,7 @@ internal static class QueryCursor
         if (json.ValueKind == JsonValueKind.Object)
         {
             foreach (var member in json.EnumerateObject().OrderBy(NameOf, StringComparer.Ordinal))
-                Append(
-                    text.Append(NameOf(member)),
-                    MayMove(NameOf(member)) ? default : member.Value
-                );
+                Append(text.Append(NameOf(member)), MayMove(NameOf(member)) ? default : member.Value);
         }
         else if (json.ValueKind == JsonValueKind.Array)
         {

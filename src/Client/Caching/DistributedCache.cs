@@ -1,5 +1,4 @@
 using GrainDb.Client.Core;
-using GrainDb.Client.Http;
 using Microsoft.Extensions.Caching.Distributed;
 
 namespace GrainDb.Client.Caching;

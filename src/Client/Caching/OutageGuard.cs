@@ -1,5 +1,4 @@
 using GrainDb.Client.Core;
-using GrainDb.Client.Http;
 
 namespace GrainDb.Client.Caching;
 

@@ -1,16 +1,14 @@
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>What a saga does next.</summary>
-public abstract record SagaAction
+internal abstract record SagaAction
 {
     /// <summary>Append a row, then ask again.</summary>
-    /// <param name="Row">The row.</param>
     public sealed record Append(SagaEvent Row) : SagaAction;
 
     /// <summary>
     /// Call the service of a step. The step's schedule is durable. The same call may have been made before.
     /// </summary>
-    /// <param name="Step">The step.</param>
     /// <param name="IsUndo">Whether to call the compensation.</param>
     /// <param name="Attempt">The number of the attempt, from 1.</param>
     public sealed record Call(SagaStepState Step, bool IsUndo, int Attempt) : SagaAction;
@@ -21,7 +19,7 @@ public abstract record SagaAction
 }
 
 /// <summary>The result of a service call.</summary>
-public enum SagaCallStatus
+internal enum SagaCallStatus
 {
     /// <summary>The call had its effect.</summary>
     Completed,
@@ -45,7 +43,7 @@ public enum SagaCallStatus
 /// <param name="Status">The result.</param>
 /// <param name="Output">The service's output; undefined if there is none.</param>
 /// <param name="Reason">Why the call did not complete; otherwise empty.</param>
-public sealed record SagaCallResult(SagaCallStatus Status, System.Text.Json.JsonElement Output, string Reason)
+internal sealed record SagaCallResult(SagaCallStatus Status, System.Text.Json.JsonElement Output, string Reason)
 {
     /// <summary>
     /// With <see cref="SagaCallStatus.Unknown"/>: the service still processes an earlier call with the same key.

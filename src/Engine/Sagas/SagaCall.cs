@@ -6,7 +6,6 @@ namespace GrainDb.Engine.Sagas;
 /// One call of a service for a step of a saga. Everything except the attempt is the same over all attempts, nodes and
 /// restarts.
 /// </summary>
-/// <param name="Saga">The saga.</param>
 /// <param name="Step">The step. <c>{saga}/{step}</c> identifies the effect.</param>
 /// <param name="Action">The step's action, or its compensation.</param>
 /// <param name="IsUndo">Whether the call undoes the step.</param>

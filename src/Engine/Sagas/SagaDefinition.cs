@@ -14,7 +14,7 @@ namespace GrainDb.Engine.Sagas;
 /// How long a saga may take; null for no limit. After this time it is compensated if it is still before the pivot, and
 /// otherwise raises an alarm.
 /// </param>
-public sealed record SagaDefinition(string Name, int Version, IReadOnlyList<SagaStep> Steps, TimeSpan? Deadline)
+internal sealed record SagaDefinition(string Name, int Version, IReadOnlyList<SagaStep> Steps, TimeSpan? Deadline)
 {
     private static readonly SearchValues<char> NameCharacters = SearchValues.Create(
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Sagas;
 /// Reads and writes definitions as JSON. Authors may leave out members that have defaults. The stored, canonical form
 /// has all of them. Unknown members are refused, because ignoring them would lose what the author meant.
 /// </summary>
-public static class SagaDefinitionJson
+internal static class SagaDefinitionJson
 {
     /// <summary>The default timeout of a step.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
@@ -21,7 +21,6 @@ public static class SagaDefinitionJson
     /// <summary>Returns the canonical form. Equivalent definitions have the same one.</summary>
     public static byte[] Encode(SagaDefinition definition)
     {
-        ArgumentNullException.ThrowIfNull(definition);
         return JsonSerializer.SerializeToUtf8Bytes(
             new Document { Deadline = definition.Deadline, Steps = [.. definition.Steps.Select(ToDocument)] },
             Options
@@ -66,7 +65,7 @@ public static class SagaDefinitionJson
         {
             problems =
             [
-                $"at {exception.Path ?? "$"}: {JsonProblem.Describe(exception, Options.GetTypeInfo(typeof(Document)))}",
+                $"at {exception.Path ?? "$"}: {JsonProblem.Describe(exception, Options.GetTypeInfo<Document>())}",
             ];
             return null;
         }

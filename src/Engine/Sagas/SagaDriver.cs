@@ -20,7 +20,7 @@ namespace GrainDb.Engine.Sagas;
 /// </para>
 /// Not thread-safe.
 /// </summary>
-public sealed class SagaDriver
+internal sealed class SagaDriver
 {
     private const int MaxFailuresAway = 3;
 
@@ -42,7 +42,6 @@ public sealed class SagaDriver
     /// <param name="jitter">Uniform in [0, 1).</param>
     public SagaDriver(string id, Func<double> jitter)
     {
-        ArgumentNullException.ThrowIfNull(jitter);
         _id = id;
         _jitter = jitter;
     }
@@ -133,7 +132,6 @@ public sealed class SagaDriver
     /// <returns>Null if the request was accepted, otherwise the reason why not.</returns>
     public Failure? Propose(SagaProposal proposal)
     {
-        ArgumentNullException.ThrowIfNull(proposal);
         if (_proposals.Count >= SagaLimits.MaxProposals)
         {
             return Failure.NotApplied(
@@ -153,7 +151,6 @@ public sealed class SagaDriver
     /// <returns>Whether the request certainly had no effect and never will.</returns>
     public bool Withdraw(SagaProposal proposal)
     {
-        ArgumentNullException.ThrowIfNull(proposal);
         _proposals.Remove(proposal);
         return proposal.Sent.Count == 0 || SagaFaults.ForgetSent;
     }
@@ -165,7 +162,6 @@ public sealed class SagaDriver
     /// <exception cref="System.Text.Json.JsonException">This version does not know a row.</exception>
     public void Loaded(SagaDefinition? definition, IReadOnlyList<ReadOnlyMemory<byte>> rows)
     {
-        ArgumentNullException.ThrowIfNull(rows);
         _isReading = false;
         var state = definition is null ? null : SagaState.Of(definition, rows.Select(row => SagaJson.Decode(row.Span)));
         _isLoaded = true;
@@ -257,8 +253,6 @@ public sealed class SagaDriver
     /// <summary>Reports the answer of a service.</summary>
     public void Answered(SagaAction.Call call, SagaCallResult result)
     {
-        ArgumentNullException.ThrowIfNull(call);
-        ArgumentNullException.ThrowIfNull(result);
         _answers.Add((call, Bounded(result)));
     }
 

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>What the host of a <see cref="SagaDriver"/> must do.</summary>
-public abstract record SagaEffect
+internal abstract record SagaEffect
 {
     /// <summary>
     /// Read the whole log and its definition, then call <see cref="SagaDriver.Loaded"/> or
@@ -47,7 +47,7 @@ public abstract record SagaEffect
 }
 
 /// <summary>The outcome of an append.</summary>
-public enum SagaAppendOutcome
+internal enum SagaAppendOutcome
 {
     /// <summary>The rows are durable.</summary>
     Appended,

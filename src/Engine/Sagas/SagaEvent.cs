@@ -25,7 +25,7 @@ namespace GrainDb.Engine.Sagas;
 [JsonDerivedType(typeof(Operator), "operator")]
 [JsonDerivedType(typeof(FailedOver), "failedOver")]
 [JsonDerivedType(typeof(Ended), "ended")]
-public abstract record SagaEvent(DateTimeOffset At)
+internal abstract record SagaEvent(DateTimeOffset At)
 {
     /// <summary>The saga began. This is the first row.</summary>
     /// <param name="At">When the row was appended.</param>
@@ -54,13 +54,11 @@ public abstract record SagaEvent(DateTimeOffset At)
     /// A step is about to be called. From now on it may have an effect, so it must be undone if the saga turns back.
     /// </summary>
     /// <param name="At">When the row was appended.</param>
-    /// <param name="Step">The step.</param>
     /// <param name="Input">The service's input, the same for every attempt.</param>
     public sealed record StepScheduled(DateTimeOffset At, string Step, JsonElement Input) : SagaEvent(At);
 
     /// <summary>An attempt of a step or its compensation failed or has an unknown outcome.</summary>
     /// <param name="At">When the row was appended.</param>
-    /// <param name="Step">The step.</param>
     /// <param name="IsUndo">Whether the compensation was attempted.</param>
     /// <param name="Attempt">The number of the attempt, from 1 in each direction.</param>
     /// <param name="Reason">The service's reason.</param>
@@ -83,24 +81,20 @@ public abstract record SagaEvent(DateTimeOffset At)
 
     /// <summary>A step had its effect.</summary>
     /// <param name="At">When the row was appended.</param>
-    /// <param name="Step">The step.</param>
     /// <param name="Output">The service's output.</param>
     public sealed record StepCompleted(DateTimeOffset At, string Step, JsonElement Output) : SagaEvent(At);
 
     /// <summary>The service refused a step for a business reason. The step has no effect, and never will.</summary>
     /// <param name="At">When the row was appended.</param>
-    /// <param name="Step">The step.</param>
     /// <param name="Reason">The service's reason.</param>
     public sealed record StepRejected(DateTimeOffset At, string Step, string Reason) : SagaEvent(At);
 
     /// <summary>A step is about to be undone.</summary>
     /// <param name="At">When the row was appended.</param>
-    /// <param name="Step">The step.</param>
     public sealed record UndoScheduled(DateTimeOffset At, string Step) : SagaEvent(At);
 
     /// <summary>A step was undone, or never had an effect and never will.</summary>
     /// <param name="At">When the row was appended.</param>
-    /// <param name="Step">The step.</param>
     /// <param name="Output">The service's output.</param>
     public sealed record UndoCompleted(DateTimeOffset At, string Step, JsonElement Output) : SagaEvent(At);
 
@@ -165,7 +159,7 @@ public abstract record SagaEvent(DateTimeOffset At)
 }
 
 /// <summary>What a person can do with a saga.</summary>
-public enum SagaOperatorAction
+internal enum SagaOperatorAction
 {
     /// <summary>Start no new calls.</summary>
     Pause,

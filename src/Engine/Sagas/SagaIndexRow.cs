@@ -17,7 +17,7 @@ namespace GrainDb.Engine.Sagas;
 /// <param name="Due">
 /// When the saga must continue by itself; null if it has ended or waits for a request or signal.
 /// </param>
-public sealed record SagaIndexRow(
+internal sealed record SagaIndexRow(
     string Id,
     string Definition,
     int Version,
@@ -38,7 +38,6 @@ public sealed record SagaIndexRow(
     /// <summary>Summarizes a saga.</summary>
     public static SagaIndexRow Of(SagaState state)
     {
-        ArgumentNullException.ThrowIfNull(state);
         var now = state.UpdatedAt;
         return new SagaIndexRow(
             state.Id,
@@ -69,7 +68,6 @@ public sealed record SagaIndexRow(
     /// </summary>
     public static SagaStepState? StepOf(SagaState state)
     {
-        ArgumentNullException.ThrowIfNull(state);
         if (state.End is not null)
             return null;
         if (state.StuckIn is { } stuck)

@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>Writes rows and definitions as JSON, so that operators can read them with any client.</summary>
-public static class SagaJson
+internal static class SagaJson
 {
     /// <summary>The format: camelCase, enums by name, no null or undefined members.</summary>
     public static JsonSerializerOptions Options { get; } = Create();

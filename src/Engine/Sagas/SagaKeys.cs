@@ -20,7 +20,7 @@ namespace GrainDb.Engine.Sagas;
 /// definition/{name}/{version}     a definition; the version has 10 digits
 /// </code>
 /// </summary>
-public static class SagaKeys
+internal static class SagaKeys
 {
     /// <summary>Number of buckets, <c>0</c> to <c>f</c>. Stored keys depend on it, so it must never change.</summary>
     public const int Buckets = 16;

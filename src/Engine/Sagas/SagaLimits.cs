@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>The limits of sagas.</summary>
-public static class SagaLimits
+internal static class SagaLimits
 {
     /// <summary>The most steps of a definition.</summary>
     public const int MaxSteps = 50;
@@ -70,7 +70,6 @@ public static class SagaLimits
     /// <summary>Cuts a reason to <see cref="MaxReasonLength"/>. One that was cut ends with an ellipsis.</summary>
     public static string Shorten(string reason)
     {
-        ArgumentNullException.ThrowIfNull(reason);
         if (reason.Length <= MaxReasonLength)
             return reason;
         var kept = MaxReasonLength - 1;

@@ -14,7 +14,7 @@ namespace GrainDb.Engine.Sagas;
 /// effect has a recorded outcome.
 /// </para>
 /// </summary>
-public static class SagaMachine
+internal static class SagaMachine
 {
     private static readonly HashSet<string> NothingInFlight = [];
 
@@ -24,8 +24,6 @@ public static class SagaMachine
     /// <param name="inFlight">The steps whose calls are under way in this activation.</param>
     public static IReadOnlyList<SagaAction> Next(SagaState state, DateTimeOffset now, IReadOnlySet<string> inFlight)
     {
-        ArgumentNullException.ThrowIfNull(state);
-        ArgumentNullException.ThrowIfNull(inFlight);
         if (state.End is not null)
             return [];
         if (state.IsHeld)
@@ -40,7 +38,6 @@ public static class SagaMachine
 
     /// <summary>Converts a service's answer to a row.</summary>
     /// <param name="state">The saga's present state. It may have changed since the call.</param>
-    /// <param name="call">The call.</param>
     /// <param name="result">The answer.</param>
     /// <param name="now">The time.</param>
     /// <param name="jitter">Uniform in [0, 1).</param>
@@ -55,9 +52,6 @@ public static class SagaMachine
         double jitter
     )
     {
-        ArgumentNullException.ThrowIfNull(state);
-        ArgumentNullException.ThrowIfNull(call);
-        ArgumentNullException.ThrowIfNull(result);
         var step = state.Find(call.Step.Step.Name);
         if (state.End is not null || step.Status != (call.IsUndo ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled))
             return null;
@@ -113,7 +107,6 @@ public static class SagaMachine
     /// <summary>Returns why a person cannot do this action now; null if it is possible.</summary>
     public static Failure? WhyNot(SagaState state, SagaOperatorAction action, string? step)
     {
-        ArgumentNullException.ThrowIfNull(state);
         if (state.End is { } end)
             return Refused($"the saga has ended: {SagaJson.NameOf(end)}");
         if (state.IsLogFull && action != SagaOperatorAction.Close)
@@ -157,7 +150,6 @@ public static class SagaMachine
     /// </summary>
     public static Failure? WhyNotCancel(SagaState state)
     {
-        ArgumentNullException.ThrowIfNull(state);
         if (state.End is { } end)
             return end == SagaStatus.Completed
                 ? PastPivot(state)

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Sagas;
 /// The definition's name. Its steps tell which services have effect records of the saga.
 /// </param>
 /// <param name="Version">The definition's version.</param>
-public sealed record SagaOver(string Id, string Definition, int Version)
+internal sealed record SagaOver(string Id, string Definition, int Version)
 {
     /// <summary>Returns the stored bytes.</summary>
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, SagaJson.Options);

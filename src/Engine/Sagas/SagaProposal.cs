@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>How a saga decides a request.</summary>
-public abstract record SagaVerdict
+internal abstract record SagaVerdict
 {
     /// <summary>The request takes effect when this row is appended.</summary>
     /// <param name="Event">The row.</param>
@@ -24,7 +24,7 @@ public abstract record SagaVerdict
 /// A request that waits to be committed. The driver evaluates it against the newest state before each append, until it
 /// is in the log or refused. It is evaluated again after an append that failed.
 /// </summary>
-public sealed class SagaProposal
+internal sealed class SagaProposal
 {
     private readonly Func<SagaState?, DateTimeOffset, SagaVerdict> _evaluate;
     private readonly Action<SagaVerdict> _done;
@@ -38,8 +38,6 @@ public sealed class SagaProposal
         Action<SagaVerdict> done
     )
     {
-        ArgumentNullException.ThrowIfNull(evaluate);
-        ArgumentNullException.ThrowIfNull(done);
         _evaluate = evaluate;
         _done = done;
         Stamp = stamp;
@@ -54,7 +52,6 @@ public sealed class SagaProposal
     internal SagaDefinition? Starts { get; private init; }
 
     /// <summary>Starts the saga. If it was already started with the same input, nothing happens.</summary>
-    /// <param name="id">Its id.</param>
     /// <param name="definition">The definition for a new saga.</param>
     /// <param name="isVersionFixed">Whether an existing saga on another version is a conflict.</param>
     /// <param name="input">The saga's input.</param>
@@ -69,7 +66,6 @@ public sealed class SagaProposal
         Action<SagaVerdict> done
     )
     {
-        ArgumentNullException.ThrowIfNull(definition);
         return new(Evaluate, stamp: null, done) { Starts = definition };
 
         SagaVerdict Evaluate(SagaState? state, DateTimeOffset now)

@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Sagas;
 /// The state of a saga, computed from its log. Immutable: <see cref="Apply(SagaEvent)"/> returns the next state.
 /// Activations that have read the same rows have the same state.
 /// </summary>
-public sealed record SagaState
+internal sealed record SagaState
 {
     private const string FailoverReason =
         "a forced failover may have lost the last rows of its log, whose calls were made; "
@@ -114,8 +114,6 @@ public sealed record SagaState
     /// <exception cref="InvalidDataException">The rows do not fit the definition.</exception>
     public static SagaState Of(SagaDefinition definition, IEnumerable<SagaEvent> rows)
     {
-        ArgumentNullException.ThrowIfNull(definition);
-        ArgumentNullException.ThrowIfNull(rows);
         SagaState? state = null;
         foreach (var row in rows)
             state = state is null ? Begin(definition, row) : state.Apply(row);
@@ -164,7 +162,6 @@ public sealed record SagaState
     /// <exception cref="InvalidDataException">The row cannot follow this state.</exception>
     public SagaState Apply(SagaEvent row)
     {
-        ArgumentNullException.ThrowIfNull(row);
         if (End is not null)
             throw new InvalidDataException($"saga {Id} has ended, but its log continues with {row.GetType().Name}");
         var next = row switch

@@ -1,7 +1,7 @@
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>The status of a saga. The names are stored.</summary>
-public enum SagaStatus
+internal enum SagaStatus
 {
     /// <summary>Started, but no step is scheduled yet.</summary>
     Pending,
@@ -35,7 +35,7 @@ public enum SagaStatus
 }
 
 /// <summary>The status of one step.</summary>
-public enum SagaStepStatus
+internal enum SagaStepStatus
 {
     /// <summary>Not scheduled yet.</summary>
     NotStarted,

@@ -4,7 +4,7 @@ using GrainDb.Engine.Time;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>Whether and how a step can be undone. In a definition the kinds appear in this order.</summary>
-public enum SagaStepKind
+internal enum SagaStepKind
 {
     /// <summary>The step has a compensation.</summary>
     Compensatable,
@@ -26,7 +26,7 @@ public enum SagaStepKind
 /// <param name="LongestPause">The maximum of the bound.</param>
 /// <param name="ForwardAttempts">The attempts of the step.</param>
 /// <param name="BackwardAttempts">The attempts of its compensation.</param>
-public sealed record SagaRetry(
+internal sealed record SagaRetry(
     TimeSpan FirstPause,
     double Factor,
     TimeSpan LongestPause,
@@ -63,7 +63,7 @@ public sealed record SagaRetry(
 /// The template of the service's input (<see cref="SagaTemplate"/>). If it is undefined, <see cref="DefaultInput"/> is
 /// used.
 /// </param>
-public sealed record SagaStep(
+internal sealed record SagaStep(
     string Name,
     string Service,
     string Action,

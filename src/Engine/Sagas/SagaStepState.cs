@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Sagas;
 
 /// <summary>The state of one step of a saga.</summary>
 /// <param name="Step">The step's definition.</param>
-public sealed record SagaStepState(SagaStep Step)
+internal sealed record SagaStepState(SagaStep Step)
 {
     /// <summary>The step's status.</summary>
     public SagaStepStatus Status { get; init; }

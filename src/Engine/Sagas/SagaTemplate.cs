@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Sagas;
 /// <c>$.signals.{name}.…</c> are possible, and <c>[n]</c> takes an element of an array. <c>$$</c> at the beginning
 /// stands for a single <c>$</c>. Missing values become null.
 /// </summary>
-public static class SagaTemplate
+internal static class SagaTemplate
 {
     private const int MaxDepth = 32;
 
@@ -19,7 +19,6 @@ public static class SagaTemplate
     /// <summary>Returns what is wrong with a template, given the earlier steps whose outputs it may use.</summary>
     public static IEnumerable<string> FindProblems(JsonElement template, IEnumerable<string> earlierSteps)
     {
-        ArgumentNullException.ThrowIfNull(earlierSteps);
         if (template.ValueKind == JsonValueKind.Undefined)
             return [];
         var known = earlierSteps.ToHashSet(StringComparer.Ordinal);
@@ -35,7 +34,6 @@ public static class SagaTemplate
     /// <param name="state">The saga's present state.</param>
     public static JsonElement Fill(JsonElement template, SagaState state)
     {
-        ArgumentNullException.ThrowIfNull(state);
         if (template.ValueKind == JsonValueKind.Undefined)
             return state.Input;
         return JsonSerializer.SerializeToElement(Fill(template, path => path.Resolve(state)), SagaJson.Options);

@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Time;
 /// <param name="First">The pause after the first attempt.</param>
 /// <param name="Longest">The longest pause.</param>
 /// <param name="Factor">The ratio of each pause to the one before, at least 1.</param>
-public readonly record struct Backoff(TimeSpan First, TimeSpan Longest, double Factor = 2)
+internal readonly record struct Backoff(TimeSpan First, TimeSpan Longest, double Factor = 2)
 {
     /// <summary>Returns the pause after a number of failed attempts.</summary>
     /// <param name="failed">The number of failed attempts, at least 1.</param>

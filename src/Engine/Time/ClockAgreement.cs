@@ -29,7 +29,7 @@ namespace GrainDb.Engine.Time;
 /// <param name="clocks">Its wall clock and its monotonic clock.</param>
 /// <param name="time">The time that this node's timestamps follow.</param>
 /// <param name="maxOffset">How far the clocks of two nodes may differ.</param>
-public sealed class ClockAgreement(string node, TimeProvider clocks, DatabaseTime time, TimeSpan maxOffset)
+internal sealed class ClockAgreement(string node, TimeProvider clocks, DatabaseTime time, TimeSpan maxOffset)
 {
     private readonly ClockComparison _comparison = new(node, maxOffset);
     private readonly Dictionary<string, (DateTimeOffset Timestamps, long At)> _timestamps = [];
@@ -44,8 +44,6 @@ public sealed class ClockAgreement(string node, TimeProvider clocks, DatabaseTim
     /// <summary>Returns this node's clocks, for other nodes.</summary>
     public static ClockReading Read(TimeProvider clocks, DatabaseTime time)
     {
-        ArgumentNullException.ThrowIfNull(clocks);
-        ArgumentNullException.ThrowIfNull(time);
         return new ClockReading(clocks.GetUtcNow(), time.GetUtcNow());
     }
 
@@ -77,7 +75,6 @@ public sealed class ClockAgreement(string node, TimeProvider clocks, DatabaseTim
     /// <param name="mayBegin">Whether enough nodes have answered for the first conclusion. Ignored after it.</param>
     public ClockVerdict Conclude(IReadOnlyCollection<string> live, bool mayBegin)
     {
-        ArgumentNullException.ThrowIfNull(live);
         foreach (var gone in _timestamps.Keys.Except(live).ToList())
             _timestamps.Remove(gone);
         var asked = clocks.GetTimestamp();

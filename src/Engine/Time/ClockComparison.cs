@@ -18,7 +18,7 @@ namespace GrainDb.Engine.Time;
 /// </summary>
 /// <param name="node">This node.</param>
 /// <param name="maxOffset">How far the clocks of two nodes may differ.</param>
-public sealed class ClockComparison(string node, TimeSpan maxOffset)
+internal sealed class ClockComparison(string node, TimeSpan maxOffset)
 {
     /// <summary>How long a reading stays valid. In this time clocks drift apart by less than a millisecond.</summary>
     public static readonly TimeSpan ReadingLifetime = TimeSpan.FromSeconds(10);
@@ -96,7 +96,6 @@ public sealed class ClockComparison(string node, TimeSpan maxOffset)
     /// </param>
     public ClockVerdict Judge(DateTimeOffset wall, TimeSpan asked, TimeSpan now, IReadOnlyCollection<string> live)
     {
-        ArgumentNullException.ThrowIfNull(live);
         foreach (var gone in _others.Keys.Except(live).ToList())
             _others.Remove(gone);
         var own = new Reading(node, wall - asked - ((now - asked) / 2), (now - asked) / 2, now, now, _judgements);

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Time;
 /// <param name="Off">
 /// The nodes whose clocks differ from the majority by more than the maximum offset. Empty without a majority.
 /// </param>
-public sealed record ClockVerdict(
+internal sealed record ClockVerdict(
     DateTimeOffset? Agreed,
     IReadOnlyList<ClockOffset> Offsets,
     IReadOnlyList<ClockOffset> Off
@@ -25,6 +25,5 @@ public sealed record ClockVerdict(
 }
 
 /// <summary>How far a node's wall clock is ahead of the median of all.</summary>
-/// <param name="Node">The node.</param>
 /// <param name="Ahead">Negative if the clock is behind.</param>
-public sealed record ClockOffset(string Node, TimeSpan Ahead);
+internal sealed record ClockOffset(string Node, TimeSpan Ahead);

@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Time;
 /// Thread-safe. Reading takes no lock. Timers and the monotonic clock are those of the underlying provider.
 /// </para>
 /// </summary>
-public sealed class DatabaseTime : TimeProvider
+internal sealed class DatabaseTime : TimeProvider
 {
     /// <summary>If timestamps are further ahead of the agreed time, writes are refused.</summary>
     public static readonly TimeSpan MaxLead = TimeSpan.FromHours(24);
@@ -45,7 +45,6 @@ public sealed class DatabaseTime : TimeProvider
     /// <param name="maxOffset">How far the clocks of two nodes may differ.</param>
     public DatabaseTime(TimeProvider clocks, TimeSpan maxOffset)
     {
-        ArgumentNullException.ThrowIfNull(clocks);
         _clocks = clocks;
         _maxOffset = maxOffset;
         var wall = clocks.GetUtcNow();

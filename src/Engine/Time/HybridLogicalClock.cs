@@ -22,7 +22,7 @@ namespace GrainDb.Engine.Time;
 /// are those of CockroachDB (<c>pkg/util/hlc</c>).
 /// </para>
 /// </summary>
-public sealed class HybridLogicalClock
+internal sealed class HybridLogicalClock
 {
     /// <summary>The default limit for how far a received timestamp may be ahead of physical time: 250 ms.</summary>
     public static readonly TimeSpan DefaultMaxOffset = TimeSpan.FromMilliseconds(250);
@@ -44,7 +44,6 @@ public sealed class HybridLogicalClock
     /// <exception cref="ArgumentOutOfRangeException"><paramref name="maxOffset"/> is negative.</exception>
     public HybridLogicalClock(TimeProvider time, TimeSpan maxOffset)
     {
-        ArgumentNullException.ThrowIfNull(time);
         ArgumentOutOfRangeException.ThrowIfLessThan(maxOffset, TimeSpan.Zero);
         _time = time;
         MaxOffset = maxOffset;

@@ -3,7 +3,7 @@ namespace GrainDb.Engine.Time;
 /// <summary>The time that a request may take, counted from the creation of this budget.</summary>
 /// <param name="time">Source of durations.</param>
 /// <param name="timeout">The time for the whole request.</param>
-public readonly struct TimeBudget(TimeProvider time, TimeSpan timeout)
+internal readonly struct TimeBudget(TimeProvider time, TimeSpan timeout)
 {
     /// <summary>The time reserved for the answer of another node to arrive.</summary>
     private static readonly TimeSpan AnswerMargin = TimeSpan.FromMilliseconds(100);

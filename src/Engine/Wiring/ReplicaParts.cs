@@ -1,6 +1,6 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 

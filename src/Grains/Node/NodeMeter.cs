@@ -1,5 +1,4 @@
 using GrainDb.Engine.Metrics;
-using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Grains.Node;
 

@@ -1,10 +1,9 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas.Http;
 
-namespace GrainDb.Grains.Hosting;
+namespace GrainDb.Grains.Node;
 
 /// <summary>The settings of a node. The host fills them from the command line and the configuration.</summary>
 public sealed class NodeOptions : INodeSettings

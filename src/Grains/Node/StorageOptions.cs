@@ -4,7 +4,7 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 
-namespace GrainDb.Grains.Hosting;
+namespace GrainDb.Grains.Node;
 
 /// <summary>Settings of a node's storage. The defaults suit a server; tests use smaller values.</summary>
 public sealed class StorageOptions : IStorageSettings

@@ -1,6 +1,6 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;

@@ -2,7 +2,7 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Replicas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

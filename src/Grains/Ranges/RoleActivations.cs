@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Maintenance;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;

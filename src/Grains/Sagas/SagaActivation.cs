@@ -1,5 +1,5 @@
 using System.Text.Json;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Placement;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

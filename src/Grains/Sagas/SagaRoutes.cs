@@ -4,7 +4,7 @@ using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;

@@ -7,7 +7,7 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;

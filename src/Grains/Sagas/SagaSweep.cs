@@ -8,7 +8,7 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

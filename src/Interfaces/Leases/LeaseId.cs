@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
-using System.Security.Cryptography;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
 

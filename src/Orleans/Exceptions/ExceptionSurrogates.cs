@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Runtime.ExceptionServices;
 using GrainDb.Client;
 using GrainDb.Client.Core;

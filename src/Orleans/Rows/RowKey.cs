@@ -62,7 +62,7 @@ internal static class RowKey
                 && !Rune.IsControl(rune)
                 && rune.Value is not ('%' or '/')
             )
-                text.Append(rune.ToString());
+                text.Append(rune);
             else
             {
                 foreach (var each in bytes[..length])

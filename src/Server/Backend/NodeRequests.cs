@@ -2,7 +2,6 @@ using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Client;
 using GrainDb.Client.Core.Backend;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 

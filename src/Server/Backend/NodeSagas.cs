@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text.Json;
-using GrainDb.Api.Requests;
 using GrainDb.Api.Sagas;
 using GrainDb.Client;
 using GrainDb.Client.Core.Backend;

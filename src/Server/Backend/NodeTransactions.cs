@@ -5,7 +5,7 @@ using GrainDb.Client;
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Wire;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;

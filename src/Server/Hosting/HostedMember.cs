@@ -1,9 +1,7 @@
 using GrainDb.Api.Admin;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;

@@ -1,4 +1,5 @@
-using GrainDb.Grains.Hosting;
+using GrainDb.Engine.Storage;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 

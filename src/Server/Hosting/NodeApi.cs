@@ -1,6 +1,6 @@
 using GrainDb.Api;
 using GrainDb.Api.Health;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 

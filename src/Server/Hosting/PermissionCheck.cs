@@ -1,4 +1,4 @@
-using GrainDb.Grains.Hosting;
+using GrainDb.Engine.Storage;
 using GrainDb.Grains.Node;
 
 namespace GrainDb.Server.Hosting;

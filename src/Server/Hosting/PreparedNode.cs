@@ -1,4 +1,4 @@
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas.Http;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

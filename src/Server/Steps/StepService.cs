@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;

@@ -1,6 +1,5 @@
 using System.Net;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement.Links;
 using GrainDb.Membership.Starting;

@@ -2,7 +2,6 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Inspection;
-using GrainDb.Grains.Hosting;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Exit;
 

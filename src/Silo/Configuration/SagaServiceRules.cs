@@ -1,4 +1,4 @@
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Membership.Starting;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using GrainDb.Engine.Replication;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Membership.Starting;
 
 namespace GrainDb.Silo.Configuration;

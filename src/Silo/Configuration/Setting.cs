@@ -1,5 +1,5 @@
 using System.Globalization;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 
 namespace GrainDb.Silo.Configuration;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using GrainDb.Engine.Backups;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Values;
 using GrainDb.Membership.Starting;
 using static GrainDb.Membership.Starting.NodeAddressing;

@@ -3,7 +3,7 @@ using System.Net;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Values;

@@ -105,7 +105,8 @@ internal sealed class NodeGroup : IAsyncDisposable
                     Notice.Warning(
                         $"no longer in the cluster: {string.Join(", ", removed)}. "
                             + "Start graindb again, and it begins anew"
-                    )
+                    ),
+                    CancellationToken.None
                 );
             }
 
@@ -114,7 +115,8 @@ internal sealed class NodeGroup : IAsyncDisposable
         catch (GrainDbException exception)
         {
             await errors.WriteLineAsync(
-                Notice.Warning($"not all nodes take ranges; the next start tries again: {exception.Message}")
+                Notice.Warning($"not all nodes take ranges; the next start tries again: {exception.Message}"),
+                CancellationToken.None
             );
         }
     }

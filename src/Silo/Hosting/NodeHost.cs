@@ -1,7 +1,7 @@
 using GrainDb.Backups.Azure;
 using GrainDb.Backups.S3;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement.Links;
 using GrainDb.Silo.Clustering;

@@ -50,14 +50,15 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
               console    {nodes[0].Url}/console
               dashboard  {nodes[0].Url}/dashboard
               HTTP API   {nodes[0].Url}/docs
-            """
+            """,
+            CancellationToken.None
         );
     }
 
     private async Task ListRegionsAsync(IReadOnlyList<RunningNode> nodes, CancellationToken cancellationToken)
     {
         foreach (var node in nodes.DistinctBy(node => node.Region, StringComparer.Ordinal))
-            await output.WriteLineAsync($"graindb region name={node.Region} http={node.Url}");
+            await output.WriteLineAsync($"graindb region name={node.Region} http={node.Url}", CancellationToken.None);
         await output.FlushAsync(cancellationToken);
     }
 
@@ -82,14 +83,20 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
         }
 
         if (options.NewAdminKey is { } path)
-            await errors.WriteLineAsync($"graindb: {await file.AddAsync(path, cancellationToken)}");
+            await errors.WriteLineAsync(
+                $"graindb: {await file.AddAsync(path, cancellationToken)}",
+                CancellationToken.None
+            );
         if (options.RequiresKeys && Cluster?.Origin?.Founder is not null)
-            await errors.WriteLineAsync("graindb: requests need an API key; `graindb init` wrote the first admin key");
+            await errors.WriteLineAsync(
+                "graindb: requests need an API key; `graindb init` wrote the first admin key",
+                CancellationToken.None
+            );
         else if (options.RequiresKeys)
         {
             var keyPath = Path.Combine(directory, AdminKeyFile.DefaultName);
             var notice = await file.EnsureFirstAsync(keyPath, cancellationToken);
-            await errors.WriteLineAsync($"graindb: requests need an API key; {notice}");
+            await errors.WriteLineAsync($"graindb: requests need an API key; {notice}", CancellationToken.None);
         }
     }
 
@@ -102,7 +109,7 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
                 return;
         }
 
-        await output.WriteLineAsync($"graindb ready node={node.Name} http={node.Url}");
+        await output.WriteLineAsync($"graindb ready node={node.Name} http={node.Url}", CancellationToken.None);
         await output.FlushAsync(cancellationToken);
     }
 }

@@ -3,7 +3,6 @@ using System.Net;
 using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership;

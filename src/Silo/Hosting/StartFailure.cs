@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using GrainDb.Grains.Hosting;
+using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering;

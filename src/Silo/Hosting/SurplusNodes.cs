@@ -39,7 +39,10 @@ internal sealed class SurplusNodes(EmbeddedOptions options, TextWriter errors, T
                 _hosts.Pop();
                 await node.DisposeAsync();
                 EmbeddedSize.DeleteRemoved(options.DataDirectory);
-                await errors.WriteLineAsync($"graindb: {node.Name} gave its ranges away and is removed");
+                await errors.WriteLineAsync(
+                    $"graindb: {node.Name} gave its ranges away and is removed",
+                    CancellationToken.None
+                );
             }
         }
         catch (Exception exception)
@@ -49,7 +52,8 @@ internal sealed class SurplusNodes(EmbeddedOptions options, TextWriter errors, T
                 Notice.Warning(
                     $"{Settings.Nodes.Option} {options.Nodes}: {_hosts.Count} nodes too many still run: "
                         + $"{exception.Message}"
-                )
+                ),
+                CancellationToken.None
             );
         }
         catch (OperationCanceledException)

@@ -1,4 +1,4 @@
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using GrainDb.Providers.Batches;
 using GrainDb.Providers.Calls;
 using GrainDb.Providers.Registration;
-using GrainDb.Providers.Rows;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;

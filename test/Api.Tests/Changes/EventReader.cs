@@ -43,7 +43,7 @@ internal sealed class EventReader : IAsyncDisposable
         while (await _lines.ReadLineAsync(TestContext.Current.CancellationToken) is { } line)
         {
             if (line.Length == 0 && data is not null)
-                return new(id, name, JsonDocument.Parse(data).RootElement);
+                return new(id, name, JsonElement.Parse(data));
             var colon = line.IndexOf(": ", StringComparison.Ordinal);
             switch (colon < 0 ? "" : line[..colon])
             {

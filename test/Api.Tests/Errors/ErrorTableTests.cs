@@ -168,7 +168,7 @@ public sealed class ErrorTableTests
             ))
             .ToList();
         var problem = System
-            .Text.Json.JsonDocument.Parse(
+            .Text.Json.JsonElement.Parse(
                 ProblemMapper.Serialize(
                     Failure.NotApplied(ErrorCode.TransactionConflict, "x") with
                     {
@@ -177,7 +177,7 @@ public sealed class ErrorTableTests
                     "t"
                 )
             )
-            .RootElement.GetProperty("keys");
+            .GetProperty("keys");
         Assert.Equal(ProblemMapper.MaxConflictKeys, problem.GetArrayLength());
         Assert.Equal("""{"keyspace":"default","key64":"_w"}""", problem[0].GetRawText());
         Assert.Equal("""{"keyspace":"default","key":"k1"}""", problem[1].GetRawText());

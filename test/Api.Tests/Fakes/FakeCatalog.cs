@@ -103,7 +103,11 @@ internal sealed class FakeCatalog : IKeyspaceCatalog
             }));
     }
 
-    public Task<KeyspaceChange> DeleteWithoutBackupAsync(string name, IdempotencyStamp? idempotency, CancellationToken cancellationToken) => DeleteAsync(name, idempotency, cancellationToken);
+    public Task<KeyspaceChange> DeleteWithoutBackupAsync(
+        string name,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    ) => DeleteAsync(name, idempotency, cancellationToken);
 
     public bool Repeats(KeyspaceDescriptor requested, KeyspaceDescriptor existing) => false;
 

@@ -175,11 +175,14 @@ internal sealed class FakeCluster : IClusterView
         return [new(7)];
     }
 
-    public Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) => Task.FromResult<string?>(null);
+    public Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) =>
+        Task.FromResult<string?>(null);
 
-    public Task<string?> CheckNodeMayStopAsync(CancellationToken cancellationToken) => Task.FromResult<string?>("this view cannot tell");
+    public Task<string?> CheckNodeMayStopAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<string?>("this view cannot tell");
 
-    public Task<string?> CheckCaughtUpAsync(CancellationToken cancellationToken) => Task.FromResult<string?>("this view cannot tell");
+    public Task<string?> CheckCaughtUpAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<string?>("this view cannot tell");
 
     public Task<ReplicaCheck> CheckReplicasAsync(RangeId from, CancellationToken cancellationToken) =>
         throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "this view cannot check replicas"));

@@ -32,8 +32,19 @@ internal sealed class FakeLeases : ILeaseStore
         CancellationToken cancellationToken
     ) => throw new NotSupportedException();
 
-    public Task<LeaseResult> GrantForAsync(LeasedKey key, TimeSpan timeToLive, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
+    public Task<LeaseResult> GrantForAsync(
+        LeasedKey key,
+        TimeSpan timeToLive,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => throw new NotSupportedException();
 
-    public Task<LeaseResult> RenewLockAsync(string id, LeasedKey key, Timestamp version, TimeSpan timeout, CancellationToken cancellationToken) => RenewAsync(id, timeout, cancellationToken);
+    public Task<LeaseResult> RenewLockAsync(
+        string id,
+        LeasedKey key,
+        Timestamp version,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => RenewAsync(id, timeout, cancellationToken);
 }

@@ -58,8 +58,11 @@ internal sealed class FakeTopology : IClusterTopology
                 : null
         );
 
-    public Task<KeyspacePlan> PlanKeyspaceAsync(string keyspace, KeyspacePatch patch, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
+    public Task<KeyspacePlan> PlanKeyspaceAsync(
+        string keyspace,
+        KeyspacePatch patch,
+        CancellationToken cancellationToken
+    ) => throw new NotSupportedException();
 
     public Task<bool> IsBalancingAsync(CancellationToken cancellationToken) => Task.FromResult(_isOn);
 

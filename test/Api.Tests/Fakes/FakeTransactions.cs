@@ -196,15 +196,30 @@ internal sealed class FakeTransactions(FakeStore store) : ITransactionStore
         }
     }
 
-    public async ValueTask<WriteResult> DeleteAsync(TransactionId transaction, string keyspace, KeyWrite delete, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<WriteResult> DeleteAsync(
+        TransactionId transaction,
+        string keyspace,
+        KeyWrite delete,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var read = await ReadAsync(transaction, keyspace, delete.Key, timeout, cancellationToken);
         var failure = read.Failure ?? await WriteAsync(transaction, keyspace, delete, timeout, cancellationToken);
         return failure is null ? new WriteResult { Existed = read.Found } : WriteResult.Failed(failure);
     }
 
-    public Task<CommitResult> WriteAndCommitAsync(TransactionId transaction, string? apiKeyId, IReadOnlyList<TransactWrite> writes, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken) =>
-        writes is [] ? CommitAsync(transaction, apiKeyId, idempotency, timeout, cancellationToken) : throw new NotSupportedException();
+    public Task<CommitResult> WriteAndCommitAsync(
+        TransactionId transaction,
+        string? apiKeyId,
+        IReadOnlyList<TransactWrite> writes,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        writes is []
+            ? CommitAsync(transaction, apiKeyId, idempotency, timeout, cancellationToken)
+            : throw new NotSupportedException();
 
     public Task<CommitResult> CommitAsync(
         TransactionId transaction,

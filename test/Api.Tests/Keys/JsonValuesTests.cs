@@ -109,7 +109,7 @@ public sealed class JsonValuesTests
             });
 
     private static JsonElement Write(string contentType, byte[] value) =>
-        JsonDocument.Parse(Serialize(contentType, value)).RootElement;
+        JsonElement.Parse(Serialize(contentType, value));
 
     private static byte[] Serialize(string contentType, byte[] value) =>
         Serialize(writer => JsonValues.WriteValue(writer, contentType, value, exact: false));

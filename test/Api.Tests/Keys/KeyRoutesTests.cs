@@ -465,7 +465,7 @@ public sealed class KeyRoutesTests : IAsyncLifetime
         response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
     private static async Task<System.Text.Json.JsonElement> JsonAsync(HttpResponseMessage response) =>
-        System.Text.Json.JsonDocument.Parse(await TextAsync(response)).RootElement;
+        System.Text.Json.JsonElement.Parse(await TextAsync(response));
 
     private Task<HttpResponseMessage> GetAsync(string key, Action<HttpRequestMessage>? with = null) =>
         SendAsync(HttpMethod.Get, $"/v1/kv/default/{key}", with);

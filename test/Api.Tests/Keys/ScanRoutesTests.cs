@@ -234,7 +234,7 @@ public sealed class ScanRoutesTests : IAsyncLifetime
         Assert.Equal("application/x-ndjson", response.Content.Headers.ContentType!.MediaType);
         var text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
         Assert.EndsWith("\n", text, StringComparison.Ordinal);
-        var lines = text.TrimEnd('\n').Split('\n').Select(line => JsonDocument.Parse(line).RootElement).ToList();
+        var lines = text.TrimEnd('\n').Split('\n').Select(line => JsonElement.Parse(line)).ToList();
         Assert.Equal(["a/0", "a/1", "a/2"], lines.Select(line => line.GetProperty("key").GetString()));
         var cursor = response.Headers.GetValues(KeyHeaders.Cursor).Single();
         Assert.Equal(["a/3"], KeysOf(await ScanAsync($"?prefix=a/&limit=3&cursor={cursor}")));

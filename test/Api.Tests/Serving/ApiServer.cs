@@ -168,9 +168,7 @@ internal sealed class ApiServer : IAsyncDisposable
     public static async Task<JsonElement> ReadJsonAsync(HttpResponseMessage response)
     {
         Assert.Equal("application/json", response.Content.Headers.ContentType?.MediaType);
-        return JsonDocument
-            .Parse(await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken))
-            .RootElement;
+        return JsonElement.Parse(await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
     }
 
     public Task<RawResponse> SendRawAsync(string request) => RawRequest.SendAsync(Address, request);

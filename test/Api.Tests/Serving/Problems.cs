@@ -24,7 +24,7 @@ internal static class Problems
     {
         Assert.Equal("application/problem+json", response.Content.Headers.ContentType?.MediaType);
         var body = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
-        return AssertIs(JsonDocument.Parse(body).RootElement, (int)response.StatusCode, code);
+        return AssertIs(JsonElement.Parse(body), (int)response.StatusCode, code);
     }
 
     private static JsonElement AssertIs(JsonElement problem, int status, ErrorCode code, int? expected = null)

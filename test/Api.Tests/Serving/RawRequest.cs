@@ -11,7 +11,7 @@ namespace GrainDb.Api.Tests.Serving;
 /// <param name="Body">The body, chunks joined.</param>
 internal sealed record RawResponse(int Status, IReadOnlyDictionary<string, string> Headers, byte[] Body)
 {
-    public JsonElement Json => JsonDocument.Parse(Body).RootElement;
+    public JsonElement Json => JsonElement.Parse(Body);
 
     public string Text => Encoding.UTF8.GetString(Body);
 }

@@ -88,6 +88,9 @@ public sealed class TransactAnswerTests
     private static string Show(ScanItem row) =>
         $"{Convert.ToHexString(row.Key.Span)}@{row.Version}:{row.ContentType}={Convert.ToHexString(row.Value.Span)}";
 
-    private static bool TryEncode(IReadOnlyList<TransactFound> reads, IReadOnlyList<long?> increments, out byte[] answer) =>
-        TransactAnswer.TryEncode(new() { Reads = reads, Increments = increments }, withDetails: false, out answer);
+    private static bool TryEncode(
+        IReadOnlyList<TransactFound> reads,
+        IReadOnlyList<long?> increments,
+        out byte[] answer
+    ) => TransactAnswer.TryEncode(new() { Reads = reads, Increments = increments }, withDetails: false, out answer);
 }

@@ -101,9 +101,9 @@ public sealed class TransactRoutesTests : IAsyncLifetime
         Assert.Equal(
             """[{"index":0,"keyspace":"default","key":"stock","atLeast":1},"""
                 + """{"index":2,"keyspace":"default","key":"stock","atMost":-1}]""",
-            JsonDocument
+            JsonElement
                 .Parse(await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken))
-                .RootElement.GetProperty("failedChecks")
+                .GetProperty("failedChecks")
                 .GetRawText()
         );
     }

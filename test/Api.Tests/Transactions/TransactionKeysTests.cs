@@ -160,7 +160,7 @@ public sealed class TransactionKeysTests : IAsyncLifetime
             request.Headers.Add("Accept", "application/x-ndjson")
         );
         Assert.Equal("application/x-ndjson", response.Content.Headers.ContentType!.MediaType);
-        Assert.Equal("a", JsonDocument.Parse(await TextAsync(response)).RootElement.GetProperty("key").GetString());
+        Assert.Equal("a", JsonElement.Parse(await TextAsync(response)).GetProperty("key").GetString());
         Assert.NotEmpty(Header(response, KeyHeaders.Cursor));
     }
 

@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Sagas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Backups;
 using Microsoft.Extensions.DependencyInjection;

@@ -4,7 +4,7 @@ using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Partitions;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;

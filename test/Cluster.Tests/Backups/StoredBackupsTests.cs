@@ -1,5 +1,4 @@
 using GrainDb.Engine.Backups;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 
 namespace GrainDb.Cluster.Tests.Backups;

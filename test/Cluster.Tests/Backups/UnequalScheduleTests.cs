@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Nodes;
 using GrainDb.Interfaces.Backups;
 

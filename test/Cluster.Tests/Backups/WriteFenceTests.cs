@@ -83,7 +83,9 @@ public sealed class WriteFenceTests : IAsyncLifetime
                 Assert.Null(await transactions.WriteAsync(begun, "default", Put, GrainDbCluster.Timeout, Cancellation));
                 Assert.Equal(
                     Outcome.Unknown,
-                    (await transactions.CommitAsync(begun, apiKeyId: null, null, GrainDbCluster.Timeout, Cancellation)).Failure?.Outcome
+                    (await transactions.CommitAsync(begun, apiKeyId: null, null, GrainDbCluster.Timeout, Cancellation))
+                        .Failure
+                        ?.Outcome
                 );
                 Assert.Equal(Outcome.Unknown, underWay.Confirm(new WriteResult()).Failure?.Outcome);
             }

@@ -4,7 +4,7 @@ using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Cluster.Tests.Transactions;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Replicas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Grains.Clocks;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Nodes;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -91,7 +91,9 @@ public sealed class WrongClockTests : IAsyncLifetime
         await _cluster.UntilAsync(() => Task.FromResult(Array.Exists(others, range.Leads)));
         foreach (var other in others)
         {
-            await _cluster.UntilAsync(async () => await _cluster.View(other).GetReadinessAsync(readsSuffice: false, Token) is null);
+            await _cluster.UntilAsync(async () =>
+                await _cluster.View(other).GetReadinessAsync(readsSuffice: false, Token) is null
+            );
             Assert.InRange(
                 (await PutAsync(other, "k")).ToTime(),
                 _clocks[other].GetUtcNow().AddSeconds(-30),
@@ -101,7 +103,9 @@ public sealed class WrongClockTests : IAsyncLifetime
 
         _clocks[off].Ahead = TimeSpan.Zero;
 
-        await _cluster.UntilAsync(async () => await _cluster.View(off).GetReadinessAsync(readsSuffice: false, Token) is null);
+        await _cluster.UntilAsync(async () =>
+            await _cluster.View(off).GetReadinessAsync(readsSuffice: false, Token) is null
+        );
         await _cluster.UntilAsync(() => Task.FromResult(range.Leads(off)));
         Assert.InRange(
             (await PutAsync(off, "k")).ToTime(),
@@ -141,7 +145,9 @@ public sealed class WrongClockTests : IAsyncLifetime
     private Task AssertClockLetsServeAsync(int node)
     {
         Assert.Null(_cluster.Service<ClockWatch>(node).NotReadyReason);
-        return _cluster.UntilAsync(async () => await _cluster.View(node).GetReadinessAsync(readsSuffice: false, Token) is null);
+        return _cluster.UntilAsync(async () =>
+            await _cluster.View(node).GetReadinessAsync(readsSuffice: false, Token) is null
+        );
     }
 
     private void SetAll(TimeSpan ahead) => Array.ForEach(_clocks, clock => clock.Ahead = ahead);

@@ -5,7 +5,7 @@ using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;

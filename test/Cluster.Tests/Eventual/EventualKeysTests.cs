@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;

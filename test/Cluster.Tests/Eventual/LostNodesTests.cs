@@ -3,7 +3,7 @@ using System.Diagnostics;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Partitions;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Transactions;

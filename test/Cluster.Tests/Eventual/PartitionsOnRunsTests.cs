@@ -4,7 +4,7 @@ using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Runs;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;

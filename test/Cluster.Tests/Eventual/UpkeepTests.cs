@@ -3,7 +3,7 @@ using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Replicas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;

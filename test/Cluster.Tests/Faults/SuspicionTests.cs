@@ -1,5 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 
 namespace GrainDb.Cluster.Tests.Faults;
 

@@ -10,8 +10,11 @@ internal static class CatalogCalls
         public Task<KeyspaceChange> CreateAsync(KeyspaceDescriptor keyspace, CancellationToken cancellationToken) =>
             catalog.CreateAsync(keyspace, idempotency: null, cancellationToken);
 
-        public Task<KeyspaceChange> UpdateAsync(string name, KeyspacePatch patch, CancellationToken cancellationToken) =>
-            catalog.UpdateAsync(name, patch, idempotency: null, cancellationToken);
+        public Task<KeyspaceChange> UpdateAsync(
+            string name,
+            KeyspacePatch patch,
+            CancellationToken cancellationToken
+        ) => catalog.UpdateAsync(name, patch, idempotency: null, cancellationToken);
 
         public Task<KeyspaceChange> DeleteAsync(string name, CancellationToken cancellationToken) =>
             catalog.DeleteAsync(name, idempotency: null, cancellationToken);

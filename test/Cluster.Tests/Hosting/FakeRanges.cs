@@ -11,7 +11,7 @@ using GrainDb.Engine.Routing;
 using GrainDb.Engine.Tests.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;

@@ -1,4 +1,3 @@
-using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Eventual;
 using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Eventual;
 
 namespace GrainDb.Cluster.Tests.Hosting;

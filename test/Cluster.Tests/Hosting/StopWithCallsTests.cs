@@ -3,7 +3,7 @@ using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Sagas;

@@ -2,7 +2,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;

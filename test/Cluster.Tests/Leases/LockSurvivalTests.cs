@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Ranges;
 

@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 

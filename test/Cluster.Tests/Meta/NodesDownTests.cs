@@ -2,7 +2,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Planning;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;

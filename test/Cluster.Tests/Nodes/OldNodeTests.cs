@@ -1,7 +1,8 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Hosting;
+using GrainDb.Engine.Storage;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.DependencyInjection;

@@ -53,7 +53,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
     [InlineData(504, "", SagaCallStatus.Unknown, "answered 504")]
     [InlineData(429, "", SagaCallStatus.Transient, "answered 429")]
     [InlineData(503, "", SagaCallStatus.Transient, "answered 503")]
-    public async Task An_answer_says_what_became_of_a_call(
+    internal async Task An_answer_says_what_became_of_a_call(
         int status,
         string body,
         SagaCallStatus expected,

@@ -2,7 +2,7 @@ using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Orders;
 using GrainDb.Interfaces.Orders;

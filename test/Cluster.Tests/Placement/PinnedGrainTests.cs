@@ -1,5 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
 using static GrainDb.Cluster.Tests.Hosting.NodeRequests;

@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Engine.Maintenance;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 
 namespace GrainDb.Cluster.Tests.Ranges;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;

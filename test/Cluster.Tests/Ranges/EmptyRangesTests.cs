@@ -4,7 +4,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Queries;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

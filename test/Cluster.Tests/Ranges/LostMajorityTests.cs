@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

@@ -6,7 +6,7 @@ using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;

@@ -16,7 +16,7 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;

@@ -4,7 +4,7 @@ using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal.Journals;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Recovery;

@@ -1,5 +1,5 @@
 using System.Text;
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Keys;

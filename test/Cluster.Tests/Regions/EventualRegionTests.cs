@@ -6,7 +6,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Eventual;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -7,7 +7,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Topology;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.DependencyInjection;

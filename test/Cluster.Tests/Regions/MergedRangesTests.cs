@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using Microsoft.Extensions.DependencyInjection;
 using static GrainDb.Cluster.Tests.Regions.ForcedFailoverTests;
 

@@ -1,12 +1,11 @@
 using System.Net;
-using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;

@@ -7,7 +7,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Backups;

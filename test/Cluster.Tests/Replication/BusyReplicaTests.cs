@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Replicas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Replicas;
 

@@ -3,7 +3,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;

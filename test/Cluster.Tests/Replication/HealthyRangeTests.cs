@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

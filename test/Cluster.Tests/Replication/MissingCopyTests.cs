@@ -1,5 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Cluster.Tests.Replication;

@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Maintenance;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Replication;

@@ -2,7 +2,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 
 namespace GrainDb.Cluster.Tests.Replication;
 

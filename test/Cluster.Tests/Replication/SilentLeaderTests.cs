@@ -84,7 +84,13 @@ public sealed class SilentLeaderTests : IAsyncDisposable
                 (
                     await Cluster
                         .Keys(outsider)
-                        .HistoryAsync(range.Keyspace, Encoding.UTF8.GetBytes(key), HistoryQuery.First, GrainDbCluster.Timeout, Token)
+                        .HistoryAsync(
+                            range.Keyspace,
+                            Encoding.UTF8.GetBytes(key),
+                            HistoryQuery.First,
+                            GrainDbCluster.Timeout,
+                            Token
+                        )
                 ).Versions
             );
     }
@@ -188,7 +194,9 @@ public sealed class SilentLeaderTests : IAsyncDisposable
             CheckAsync(transactions.TransactAsync(count, timeout, Token).AsTask(), done =>
                 Assert.Equal([1], done.Increments)
             ),
-            CheckAsync(transactions.CommitAsync(transaction, apiKeyId: null, null, timeout, Token), done => Assert.Null(done.Failure)),
+            CheckAsync(transactions.CommitAsync(transaction, apiKeyId: null, null, timeout, Token), done =>
+                Assert.Null(done.Failure)
+            ),
         ];
 
         static async Task CheckAsync<T>(Task<T> request, Action<T> check) => check(await request);

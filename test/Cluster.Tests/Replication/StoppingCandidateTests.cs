@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Replication;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 

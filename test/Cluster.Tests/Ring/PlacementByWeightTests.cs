@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;

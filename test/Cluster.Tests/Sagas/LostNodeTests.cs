@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Sagas;

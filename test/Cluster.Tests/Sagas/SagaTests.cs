@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;

@@ -1,7 +1,5 @@
 using GrainDb.Client;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Cluster.Tests.Sagas;
-using GrainDb.Server;
 
 namespace GrainDb.Cluster.Tests.Steps;
 

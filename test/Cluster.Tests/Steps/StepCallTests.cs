@@ -54,7 +54,7 @@ public sealed class StepCallTests(BankNodes nodes)
     [Theory]
     [InlineData("skipped", true, SagaCallStatus.Completed)]
     [InlineData("marked", false, SagaCallStatus.Rejected)]
-    public async Task A_running_do_has_no_effect_after_a_person_settled_the_step(
+    internal async Task A_running_do_has_no_effect_after_a_person_settled_the_step(
         string saga,
         bool isDone,
         SagaCallStatus expected

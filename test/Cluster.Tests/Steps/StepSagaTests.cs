@@ -1,7 +1,6 @@
 using System.Text;
 using GrainDb.Client;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Server;
 
@@ -140,7 +139,14 @@ public sealed class StepSagaTests(BankNodes nodes)
         _bank.Scripts["forger"] = async run =>
         {
             refused.TrySetResult(
-                await Record.ExceptionAsync(() => run.Transaction!.PutAsync(records, "any", "forged"))
+                await Record.ExceptionAsync(() =>
+                    run.Transaction!.PutAsync(
+                        records,
+                        "any",
+                        "forged",
+                        cancellationToken: run.Context.CancellationToken
+                    )
+                )
             );
             throw new StepRejectedException("enough");
         };

@@ -1,6 +1,5 @@
 using GrainDb.Client;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Engine.Storage;
 using GrainDb.Server;
 

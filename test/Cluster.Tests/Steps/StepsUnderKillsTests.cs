@@ -1,7 +1,7 @@
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -2,7 +2,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using static GrainDb.Cluster.Tests.Hosting.NodeRequests;

@@ -6,7 +6,7 @@ using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;

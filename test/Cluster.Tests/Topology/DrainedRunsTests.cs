@@ -3,7 +3,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;

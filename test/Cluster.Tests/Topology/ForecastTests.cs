@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 

@@ -2,7 +2,7 @@ using System.Text;
 using GrainDb.Cluster.Tests.Eventual;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;

@@ -2,7 +2,7 @@ using System.Text;
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Replicas;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 

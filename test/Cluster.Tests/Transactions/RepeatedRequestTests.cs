@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
@@ -98,7 +98,8 @@ public sealed class RepeatedRequestTests : IAsyncLifetime
                     .Keys(left[0])
                     .HistoryAsync(
                         "repeated",
-                        Encoding.UTF8.GetBytes(key), HistoryQuery.First,
+                        Encoding.UTF8.GetBytes(key),
+                        HistoryQuery.First,
                         GrainDbCluster.Timeout,
                         CancellationToken.None
                     )

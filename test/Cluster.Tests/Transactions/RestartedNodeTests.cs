@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -49,8 +49,12 @@ public sealed class RestartedNodeTests : IAsyncLifetime
         await _cluster.StopAsync(0);
         await _cluster.RestartAsync(0);
 
-        AssertOver((await Transactions.CommitAsync(open, apiKeyId: null, null, Patience, CancellationToken.None)).Failure);
-        AssertOver((await Transactions.CommitAsync(open, apiKeyId: null, null, Patience, CancellationToken.None)).Failure);
+        AssertOver(
+            (await Transactions.CommitAsync(open, apiKeyId: null, null, Patience, CancellationToken.None)).Failure
+        );
+        AssertOver(
+            (await Transactions.CommitAsync(open, apiKeyId: null, null, Patience, CancellationToken.None)).Failure
+        );
         Assert.Null(await Transactions.RollbackAsync(left, apiKeyId: null, Patience, CancellationToken.None));
         AssertOver(
             (

@@ -71,7 +71,9 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
         _nodes.Silence(2);
 
         Assert.Equal(ErrorCode.TransactionExpired, (await _client.CommitAsync(0, committed)).Failure?.Code);
-        Assert.Null(await Cluster.Transactions(0).RollbackAsync(rolledBack, apiKeyId: null, GrainDbCluster.Timeout, Token));
+        Assert.Null(
+            await Cluster.Transactions(0).RollbackAsync(rolledBack, apiKeyId: null, GrainDbCluster.Timeout, Token)
+        );
         Assert.Equal(version, (await _client.CommitAsync(0, done)).CommitTimestamp);
 
         _nodes.Network.Heal();

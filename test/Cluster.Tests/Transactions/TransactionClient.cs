@@ -93,10 +93,14 @@ internal sealed class TransactionClient(GrainDbCluster cluster, string keyspace)
         );
 
     public Task<CommitResult> CommitAsync(int node, TransactionId transaction) =>
-        cluster.Transactions(node).CommitAsync(transaction, apiKeyId: null, null, GrainDbCluster.Timeout, CancellationToken.None);
+        cluster
+            .Transactions(node)
+            .CommitAsync(transaction, apiKeyId: null, null, GrainDbCluster.Timeout, CancellationToken.None);
 
     public Task<TransactionView?> FindAsync(int node, TransactionId transaction) =>
-        cluster.Transactions(node).FindAsync(transaction, apiKeyId: null, GrainDbCluster.Timeout, CancellationToken.None);
+        cluster
+            .Transactions(node)
+            .FindAsync(transaction, apiKeyId: null, GrainDbCluster.Timeout, CancellationToken.None);
 
     /// <summary>
     /// The first answer that is not "unknown". A node says that while the coordinator is slow to answer, or a range has

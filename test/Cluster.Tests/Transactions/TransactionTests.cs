@@ -2,8 +2,7 @@ using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
-using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -104,7 +103,13 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         ValueTask<HistoryResult> HistoryAsync(string key) =>
             _cluster
                 .Service<IKeyValueStore>(0)
-                .HistoryAsync(_client.Keyspace, Encoding.UTF8.GetBytes(key), HistoryQuery.First, GrainDbCluster.Timeout, default);
+                .HistoryAsync(
+                    _client.Keyspace,
+                    Encoding.UTF8.GetBytes(key),
+                    HistoryQuery.First,
+                    GrainDbCluster.Timeout,
+                    default
+                );
 
         async Task<Timestamp> CommitAsync()
         {
@@ -429,7 +434,9 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         var transaction = await _client.BeginAsync(0);
         await _client.WriteAsync(0, transaction, "a", "1");
         Assert.Null(
-            await _cluster.Transactions(1).RollbackAsync(transaction, apiKeyId: null, GrainDbCluster.Timeout, CancellationToken.None)
+            await _cluster
+                .Transactions(1)
+                .RollbackAsync(transaction, apiKeyId: null, GrainDbCluster.Timeout, CancellationToken.None)
         );
 
         Assert.Equal(TransactionStatus.Aborted, (await _client.KnownAsync(2, transaction)).Status);

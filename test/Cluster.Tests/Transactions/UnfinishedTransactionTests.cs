@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 
@@ -53,7 +53,11 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
         ).Failure!;
         Assert.Equal((ErrorCode.Overloaded, Outcome.NotApplied), (refused.Code, refused.Outcome));
         await _client.BeginAsync(1);
-        Assert.Null(await _cluster.Transactions(0).RollbackAsync(last, apiKeyId: null, GrainDbCluster.Timeout, CancellationToken.None));
+        Assert.Null(
+            await _cluster
+                .Transactions(0)
+                .RollbackAsync(last, apiKeyId: null, GrainDbCluster.Timeout, CancellationToken.None)
+        );
         await _client.BeginAsync(0);
     }
 

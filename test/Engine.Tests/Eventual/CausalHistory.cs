@@ -95,7 +95,9 @@ internal sealed class CausalHistory
                 ? step.What
                 : step.What with
                 {
-                    Context = CausalContext.Of(ConflictPolicy.Siblings, States[step.SeenAt], step.What.Key.Span).Encode(),
+                    Context = CausalContext
+                        .Of(ConflictPolicy.Siblings, States[step.SeenAt], step.What.Key.Span)
+                        .Encode(),
                 };
         var dot = new Dot(Actor(step.At), ++_counter);
         var now = Timestamp.FromParts(_milliseconds++ + _skews[step.At], 0);

@@ -218,7 +218,11 @@ public sealed class DottedSetProperties
                 (skews, steps, position, bit) =>
                 {
                     var bytes = CausalContext
-                        .Of(CausalHistory.Run(ConflictPolicy.Siblings, skews, steps).States[0], "k"u8)
+                        .Of(
+                            ConflictPolicy.Siblings,
+                            CausalHistory.Run(ConflictPolicy.Siblings, skews, steps).States[0],
+                            "k"u8
+                        )
                         .Encode();
                     var changed = (byte[])bytes.Clone();
                     changed[position % bytes.Length] ^= (byte)(1 << bit);

@@ -245,7 +245,11 @@ public sealed class EventualCrashTests
                                 $"{_minted.Count} {new string('x', put.Bytes)}",
                                 put.Seen
                                     ? CausalContext
-                                        .Of(_acknowledged[put.Key], System.Text.Encoding.UTF8.GetBytes(put.Key))
+                                        .Of(
+                                            ConflictPolicy.Siblings,
+                                            _acknowledged[put.Key],
+                                            System.Text.Encoding.UTF8.GetBytes(put.Key)
+                                        )
                                         .Encode()
                                     : default
                             )

@@ -318,7 +318,9 @@ public sealed class EventualReplicaTests
                     ReplicaRig.Put(
                         "k" + key,
                         new string('x', 100),
-                        CausalContext.Of(ConflictPolicy.Siblings, rig.Read("k" + key), Encoding.UTF8.GetBytes("k" + key)).Encode()
+                        CausalContext
+                            .Of(ConflictPolicy.Siblings, rig.Read("k" + key), Encoding.UTF8.GetBytes("k" + key))
+                            .Encode()
                     )
                 );
             Assert.NotNull(rig.Checkpoint());

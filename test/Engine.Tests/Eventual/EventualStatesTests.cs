@@ -86,7 +86,11 @@ public sealed class EventualStatesTests
     public void A_context_as_a_read_gave_it_has_no_problem_and_a_damaged_one_has()
     {
         var context = CausalContext
-            .Of(DottedSetCodec.Decode(ReplicaRig.New().Write(ReplicaRig.Put("k", "a")).State), "k"u8)
+            .Of(
+                ConflictPolicy.Siblings,
+                DottedSetCodec.Decode(ReplicaRig.New().Write(ReplicaRig.Put("k", "a")).State),
+                "k"u8
+            )
             .Encode();
 
         Assert.Null(States.ProblemOf(context, "k"u8.ToArray()));

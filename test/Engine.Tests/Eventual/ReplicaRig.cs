@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;

@@ -123,7 +123,9 @@ public sealed class UnreadableTests
         {
             foreach (var key in keys)
             {
-                var seen = CausalContext.Of(ConflictPolicy.Siblings, rig.Read(key), Encoding.UTF8.GetBytes(key)).Encode();
+                var seen = CausalContext
+                    .Of(ConflictPolicy.Siblings, rig.Read(key), Encoding.UTF8.GetBytes(key))
+                    .Encode();
                 rig.Write(Random(key, bytes, isLasting: true) with { Context = seen });
             }
 

@@ -18,10 +18,27 @@ public sealed class WriteEvaluatorTests
     {
         var one = Apply(DottedSet.Empty, Put("a"));
         var two = Apply(one, Put("b"));
-        var three = Apply(two, Put("c") with { Context = CausalContext.Of(ConflictPolicy.Siblings, one, "k"u8).Encode() });
+        var three = Apply(
+            two,
+            Put("c") with
+            {
+                Context = CausalContext.Of(ConflictPolicy.Siblings, one, "k"u8).Encode(),
+            }
+        );
 
         Assert.Equal(["b", "c"], Values(three));
-        Assert.Equal(["d"], Values(Apply(three, Put("d") with { Context = CausalContext.Of(ConflictPolicy.Siblings, three, "k"u8).Encode() })));
+        Assert.Equal(
+            ["d"],
+            Values(
+                Apply(
+                    three,
+                    Put("d") with
+                    {
+                        Context = CausalContext.Of(ConflictPolicy.Siblings, three, "k"u8).Encode(),
+                    }
+                )
+            )
+        );
     }
 
     [Fact]
@@ -58,7 +75,15 @@ public sealed class WriteEvaluatorTests
 
         Assert.Equal((ErrorCode.TooManySiblings, Outcome.NotApplied), (failure!.Code, failure.Outcome));
         Assert.Contains("32", failure.Detail, StringComparison.Ordinal);
-        Assert.Single(Apply(set, Put("v") with { Context = CausalContext.Of(ConflictPolicy.Siblings, set, "k"u8).Encode() }).Siblings);
+        Assert.Single(
+            Apply(
+                set,
+                Put("v") with
+                {
+                    Context = CausalContext.Of(ConflictPolicy.Siblings, set, "k"u8).Encode(),
+                }
+            ).Siblings
+        );
     }
 
     [Fact]

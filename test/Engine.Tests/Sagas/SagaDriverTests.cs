@@ -165,7 +165,7 @@ public sealed class SagaDriverTests
     [Theory]
     [InlineData(SagaOperatorAction.Pause, "pause")]
     [InlineData(SagaOperatorAction.MarkUndone, "markUndone")]
-    public void A_row_says_what_a_person_did(SagaOperatorAction action, string name)
+    internal void A_row_says_what_a_person_did(SagaOperatorAction action, string name)
     {
         var row = JsonSerializer.Deserialize<JsonElement>(
             SagaJson.Encode(new SagaEvent.Operator(Now, action, null, "a", "b", default))

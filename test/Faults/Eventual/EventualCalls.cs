@@ -29,7 +29,7 @@ internal sealed record EventualAnswer(int Status, string Text, string? Context)
             _ => [],
         };
 
-    public JsonElement Json => JsonDocument.Parse(Text).RootElement;
+    public JsonElement Json => JsonElement.Parse(Text);
 
     public override string ToString() => $"{Status} {Text}";
 }

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.Http.Json;
 using GrainDb.Faults.Recording;
 using GrainDb.Support.Processes;
 using Xunit;

@@ -158,7 +158,7 @@ public sealed class TransferWorkloadTests
             request[(request.IndexOf("\r\n\r\n", StringComparison.Ordinal) + 4)..]
         );
         Assert.Contains($"\r\nContent-Length: {body.Length}", head);
-        return JsonDocument.Parse(body).RootElement;
+        return JsonElement.Parse(body);
     }
 
     private string Next(OperationKind expected)

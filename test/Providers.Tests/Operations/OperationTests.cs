@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using GrainDb.Client;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Providers.Tests.Events;
 using GrainDb.Providers.Tests.Streams;
 using GrainDb.Support.Processes;

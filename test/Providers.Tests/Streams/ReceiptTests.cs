@@ -1,7 +1,6 @@
 using GrainDb.Client;
 using GrainDb.Providers.Batches;
 using GrainDb.Providers.Calls;
-using GrainDb.Providers.Rows;
 using GrainDb.Providers.Tests.Events;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;

@@ -1,6 +1,6 @@
 using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;

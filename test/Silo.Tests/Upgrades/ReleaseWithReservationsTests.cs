@@ -11,7 +11,8 @@ namespace GrainDb.Silo.Tests.Upgrades;
 /// </summary>
 public abstract class ReleaseWithReservationsTests(ReleaseData data) : ReleaseWithMergesTests(data)
 {
-    private protected string Connection => $"{Data.Server.Urls[Data.Server.Node]};Key={Data.Archive.AdminKey};Timeout=60";
+    private protected string Connection =>
+        $"{Data.Server.Urls[Data.Server.Node]};Key={Data.Archive.AdminKey};Timeout=60";
 
     /// <inheritdoc cref="ReleaseWithRunsTests.AssertSiloGoesOnAsync"/>
     private protected async Task AssertStreamGoesOnAsync()

@@ -292,7 +292,7 @@ internal sealed class SimulatedCluster : IDisposable
     /// <summary>What the jobs still have to do; null for nothing.</summary>
     public string? FindWork() =>
         Catalog.Splits.Any() ? "a split"
-        : Catalog.Moves.Any() ? $"the move of range {Catalog.Moves[0].Range}"
+        : Catalog.Moves.Count > 0 ? $"the move of range {Catalog.Moves[0].Range}"
         : Catalog.Operations.Any(operation => operation.State == OperationState.Running) ? "an operation"
         : Catalog.KeyspaceRows.Any(row => row.State != KeyspaceState.Active) ? "a keyspace"
         : Catalog.Failovers.Any(failover => failover.Unlisted is not []) ? "a list of lost writes"

@@ -3,7 +3,7 @@ using System.Globalization;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Queries;

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 
 namespace GrainDb.Simulation.Core;
 

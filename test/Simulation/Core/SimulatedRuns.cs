@@ -1,4 +1,4 @@
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;

@@ -19,7 +19,7 @@ public enum AbsenceKind
 /// <summary>A directory is away with all that it has, and comes back unchanged. Its open files fail.</summary>
 /// <param name="directory">A whole data directory, or one within it.</param>
 /// <param name="kind">What is in its place.</param>
-public sealed class Absence(string directory, AbsenceKind kind)
+internal sealed class Absence(string directory, AbsenceKind kind)
 {
     private long _calls;
 

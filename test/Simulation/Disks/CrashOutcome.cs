@@ -1,7 +1,7 @@
 namespace GrainDb.Simulation.Disks;
 
 /// <summary>Decides what of the unsynced changes a power loss leaves.</summary>
-public abstract class CrashOutcome
+internal abstract class CrashOutcome
 {
     /// <summary>Nothing that was not synced.</summary>
     public static readonly CrashOutcome LoseUnsynced = new Constant(false);

@@ -19,7 +19,7 @@ public enum DiskOperationKind
 /// <param name="Index">How many came before it, from 0.</param>
 /// <param name="Kind">What.</param>
 /// <param name="Path">On which file or directory.</param>
-public readonly record struct DiskOperation(int Index, DiskOperationKind Kind, string Path);
+internal readonly record struct DiskOperation(int Index, DiskOperationKind Kind, string Path);
 
 /// <summary>How an operation fails.</summary>
 public enum DiskFault
@@ -38,7 +38,7 @@ public enum DiskFault
 }
 
 /// <summary>How long another program keeps a file open. Windows neither renames nor deletes it meanwhile.</summary>
-public enum ForeignUse
+internal enum ForeignUse
 {
     /// <summary>No program has it open.</summary>
     None,
@@ -51,7 +51,7 @@ public enum ForeignUse
 }
 
 /// <summary>The simulated machine stopped; nothing works until it is started again.</summary>
-public sealed class SimulatedCrashException : Exception
+internal sealed class SimulatedCrashException : Exception
 {
     public SimulatedCrashException()
         : base("simulated crash") { }

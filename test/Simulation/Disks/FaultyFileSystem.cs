@@ -9,7 +9,7 @@ namespace GrainDb.Simulation.Disks;
 /// at any operation or byte; refuses to rename or delete a file in use. Deterministic: every choice comes from the
 /// test. Knows no test framework.
 /// </summary>
-public sealed class FaultyFileSystem : IWalFileSystem
+internal sealed class FaultyFileSystem : IWalFileSystem
 {
     private const int InputOutputError = 5;
     private const int SharingViolation = 32;

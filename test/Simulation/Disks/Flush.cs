@@ -6,7 +6,7 @@ namespace GrainDb.Simulation.Disks;
 /// <param name="IsKnown">
 /// Whether a slot must tell of it: the disk could take one just then, and has not lost power since.
 /// </param>
-public readonly record struct Flush(int Start, int End, bool IsKnown)
+internal readonly record struct Flush(int Start, int End, bool IsKnown)
 {
     public bool Touches(int start, int end) => start < End && Start < end;
 }

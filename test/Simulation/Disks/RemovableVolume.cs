@@ -5,7 +5,7 @@ namespace GrainDb.Simulation.Disks;
 /// <summary>A disk as one process sees it, while a directory of it may be away.</summary>
 /// <param name="disk">The disk.</param>
 /// <param name="absence">What is away now; null for nothing.</param>
-public sealed class RemovableVolume(IWalFileSystem disk, Func<Absence?> absence) : IWalFileSystem
+internal sealed class RemovableVolume(IWalFileSystem disk, Func<Absence?> absence) : IWalFileSystem
 {
     private const int NoSuchFile = 2;
     private const int InputOutputError = 5;

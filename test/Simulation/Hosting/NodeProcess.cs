@@ -8,7 +8,6 @@ using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wiring;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Backups;

@@ -50,7 +50,8 @@ internal sealed class RequestJudge(SimulatedCluster cluster, RequestHistory hist
         {
             var found = await node.Requests.Keys.HistoryAsync(
                 Keyspace.Name,
-                Bytes(key), HistoryQuery.First,
+                Bytes(key),
+                HistoryQuery.First,
                 Timeout,
                 CancellationToken.None
             );

@@ -69,7 +69,7 @@ internal sealed class RequestTroubles(SimulatedCluster cluster, string keyspace 
         cluster.Begin(cluster[cluster.Any(cluster.Names)], node =>
             node.Catalog.UpdateAsync(
                 view =>
-                    view.Moves.Any() || view.Splits.Any() || view.FindRange(range) is null
+                    view.Moves.Count > 0 || view.Splits.Any() || view.FindRange(range) is null
                         ? []
                         : OperationRows.RowsOf(view, new(view.FindRange(range)!, target, default), operation: ""),
                 CancellationToken.None

@@ -149,6 +149,6 @@ internal static class BuiltCollections
             ref Utf8JsonReader reader,
             Type typeToConvert,
             JsonSerializerOptions options
-        ) => build(JsonSerializer.Deserialize(ref reader, (JsonTypeInfo<TRead>)options.GetTypeInfo(typeof(TRead)))!);
+        ) => build(JsonSerializer.Deserialize(ref reader, options.GetTypeInfo<TRead>())!);
     }
 }

@@ -14,7 +14,7 @@ internal static class ValueJson
     /// <summary>Describes a type for the overloads that take no <see cref="JsonTypeInfo"/>.</summary>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
-    public static JsonTypeInfo<T> Reflect<T>() => (JsonTypeInfo<T>)ReflectedTypes.Options.GetTypeInfo(typeof(T));
+    public static JsonTypeInfo<T> Reflect<T>() => ReflectedTypes.Options.GetTypeInfo<T>();
 
     /// <summary>Reads a stored value. One that came from a file can have a byte-order mark.</summary>
     public static T Read<T>(ReadOnlySpan<byte> stored, JsonTypeInfo<T> type) =>

@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Backups;
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="path">The directory. The first backup creates it.</param>
-public sealed class BackupDirectory(IWalFileSystem files, string path) : IBackupStore
+internal sealed class BackupDirectory(IWalFileSystem files, string path) : IBackupStore
 {
     /// <summary>The longest name.</summary>
     public const int MaxNameLength = 100;

@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Backups;
 /// Reads one backup. It keeps no file open. Damage is an <see cref="InvalidDataException"/> that names the file, and
 /// nothing of its content. Blocks.
 /// </summary>
-public sealed class BackupFile
+internal sealed class BackupFile
 {
     private readonly Func<IBackupSource> _open;
 

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Backups;
 /// <param name="NextRangeId">Above the ids of all ranges of that database.</param>
 /// <param name="Since">The backup that it continues; null for a full one.</param>
 /// <param name="Parts">One for each keyspace, in the order of the file.</param>
-public sealed record BackupManifest(
+internal sealed record BackupManifest(
     Guid Id,
     Guid Database,
     Timestamp Timestamp,
@@ -35,12 +35,10 @@ public sealed record BackupManifest(
 /// <summary>What a restore of everything has taken.</summary>
 /// <param name="Database">The saved database.</param>
 /// <param name="At">The restored moment.</param>
-public sealed record BackupOrigin(Guid Database, Timestamp At);
+internal sealed record BackupOrigin(Guid Database, Timestamp At);
 
 /// <summary>Names an earlier backup in the same directory.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Id">Its id.</param>
-public sealed record BackupLink(string Name, Guid Id);
+internal sealed record BackupLink(string Name, Guid Id);
 
 /// <summary>One keyspace in a backup.</summary>
 /// <param name="Keyspace">Its configuration.</param>
@@ -53,7 +51,7 @@ public sealed record BackupLink(string Name, Guid Id);
 /// The earliest moment that it can restore, together with the parts that it continues.
 /// </param>
 /// <param name="Blocks">Where its versions are.</param>
-public sealed record BackupPart(
+internal sealed record BackupPart(
     KeyspaceDescriptor Keyspace,
     long Incarnation,
     IReadOnlyList<byte[]> Starts,
@@ -86,10 +84,10 @@ public sealed record BackupPart(
 /// <summary>A time whose writes a forced failover has taken back. Backups from before it may have them.</summary>
 /// <param name="After">The last moment that was kept.</param>
 /// <param name="UpTo">The moment of the failover.</param>
-public readonly record struct LostInterval(Timestamp After, Timestamp UpTo);
+internal readonly record struct LostInterval(Timestamp After, Timestamp UpTo);
 
 /// <summary>Consecutive blocks of a file.</summary>
 /// <param name="Offset">Position of the first one.</param>
 /// <param name="Length">Bytes of all.</param>
 /// <param name="Sha256">Hash of these bytes, in lower-case hex digits.</param>
-public sealed record BackupExtent(long Offset, long Length, string Sha256);
+internal sealed record BackupExtent(long Offset, long Length, string Sha256);

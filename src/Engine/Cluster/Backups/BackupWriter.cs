@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Backups;
 /// <summary>
 /// Writes a backup into a file, part by part. The file is no backup before <see cref="Finish"/>. Blocks.
 /// </summary>
-public sealed class BackupWriter : IDisposable
+internal sealed class BackupWriter : IDisposable
 {
     private readonly IBackupSink? _sink;
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -10,12 +10,11 @@ namespace GrainDb.Engine.Backups;
 /// Merges the pages that the replicas of an eventual partition return for one position, as a read merges the states of
 /// one key. Pure.
 /// </summary>
-public static class PartitionPages
+internal static class PartitionPages
 {
     /// <summary>Whether these replicas are a quorum in every region; of both sets while the partition moves.</summary>
     public static bool IsQuorum(PartitionConfiguration configuration, Predicate<Guid> counts)
     {
-        ArgumentNullException.ThrowIfNull(configuration);
         return Levels.IsMet(configuration, EventualLevel.Each, counts);
     }
 

@@ -14,7 +14,7 @@ namespace GrainDb.Engine.Backups;
 /// </summary>
 /// <param name="at">The moment.</param>
 /// <param name="now">The version of the added rows.</param>
-public sealed class RestoredSagas(Timestamp at, Timestamp now)
+internal sealed class RestoredSagas(Timestamp at, Timestamp now)
 {
     private const string ContentType = "application/json";
 
@@ -28,7 +28,6 @@ public sealed class RestoredSagas(Timestamp at, Timestamp now)
     /// </summary>
     public void NoteDefinitions(IEnumerable<MvccRow> rows)
     {
-        ArgumentNullException.ThrowIfNull(rows);
         foreach (var row in rows)
         {
             if (Segments(row) is not ["definition", var name, var digits])

@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Backups;
 
 /// <summary>One keyspace in a chain of backups: its newest part, and those that it continues.</summary>
-public sealed class SavedKeyspace
+internal sealed class SavedKeyspace
 {
     private readonly List<(BackupFile File, BackupPart Part)> _parts;
 

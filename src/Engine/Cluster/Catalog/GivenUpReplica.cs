@@ -4,8 +4,6 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Catalog;
 
 /// <summary>An operator's consent that an eventual replica loses what it cannot read.</summary>
-/// <param name="Partition">Its partition.</param>
-/// <param name="Replica">The replica.</param>
 internal sealed record GivenUpReplica(RangeId Partition, ReplicaDescriptor Replica)
 {
     /// <summary>The consents that their nodes have yet to act on.</summary>

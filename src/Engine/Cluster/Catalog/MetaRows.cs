@@ -112,7 +112,6 @@ internal enum KeyspaceState
 /// <summary>A node of the topology.</summary>
 /// <param name="Name">Stable name.</param>
 /// <param name="Incarnation">GUID of its data directory.</param>
-/// <param name="Region">Region.</param>
 /// <param name="Weight">Relative capacity; this row decides, not the node's configuration.</param>
 /// <param name="State">Topology state.</param>
 /// <param name="Http">HTTP endpoint; null when it serves none.</param>

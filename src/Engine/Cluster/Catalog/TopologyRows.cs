@@ -12,7 +12,6 @@ namespace GrainDb.Engine.Catalog;
 /// of a strong range reads it and changes the voters; for an eventual partition the balancer does both steps. So
 /// whoever dies, another node goes on from this row.
 /// </summary>
-/// <param name="Range">The range.</param>
 /// <param name="Operation">The operation that the move belongs to.</param>
 /// <param name="Target">The nodes that should hold it, preferred leader first.</param>
 internal sealed record MoveRow(RangeId Range, string Operation, string[] Target)
@@ -43,7 +42,6 @@ internal sealed record MoveRow(RangeId Range, string Operation, string[] Target)
 }
 
 /// <summary>An operation: why ranges move, and, once it has ended, what they did.</summary>
-/// <param name="Id">Its id.</param>
 /// <param name="Kind">Why.</param>
 /// <param name="Node">The node that it is about; null when it is about none.</param>
 /// <param name="StartedAt">When it began.</param>
@@ -149,7 +147,6 @@ internal sealed record BalancerRow(string Basis, bool IsOff)
 }
 
 /// <summary>A plan that can be carried out.</summary>
-/// <param name="Id">Its id.</param>
 /// <param name="MadeAt">When it was made.</param>
 /// <param name="Request">What it changes.</param>
 /// <param name="Fingerprint">Of everything that it moves: a plan is carried out exactly, or not at all.</param>

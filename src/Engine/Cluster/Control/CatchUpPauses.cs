@@ -15,7 +15,6 @@ internal sealed class CatchUpPauses(TimeProvider time)
     private readonly Dictionary<RangeId, Pause> _pauses = [];
 
     /// <summary>Whether to wake a range that has no leader now.</summary>
-    /// <param name="range">The range.</param>
     /// <param name="silos">Names the running silos of the voters that lack records.</param>
     public bool TryBegin(RangeId range, string silos)
     {

@@ -87,8 +87,6 @@ internal interface INodes
     ValueTask<ScanResult> ScanReplicaAsync(string node, RangeId range, RangeScan request);
 
     /// <summary>Asks a node's leaders for the outcome of a transaction.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="transaction">The transaction.</param>
     /// <param name="ranges">The ranges to ask; null for all.</param>
     /// <param name="fences">Whether a range that knows no outcome refuses the transaction from now on.</param>
     Task<TransactionMemories> SearchTransactionAsync(

@@ -47,7 +47,6 @@ internal static class LostMajority
         : RangeFilling.None;
 
     /// <summary>Null if a majority may be there.</summary>
-    /// <param name="range">The range.</param>
     /// <param name="filling">What may still be filling its replicas.</param>
     /// <param name="factsOf">What is known of each node.</param>
     public static string? Explain(RangeDescriptor range, RangeFilling filling, Func<string, NodeFacts> factsOf)

@@ -9,8 +9,6 @@ namespace GrainDb.Engine.Control;
 /// </summary>
 internal static class NotLed
 {
-    /// <param name="range">The range.</param>
-    /// <param name="node">The node.</param>
     /// <param name="campaign">Why it has just lost a campaign; null if it has not.</param>
     public static Failure On(RangeId range, string node, Failure? campaign) =>
         campaign is null

@@ -7,7 +7,6 @@ namespace GrainDb.Engine.Control;
 /// <summary>Collects what this node knows of a range, for the machines that decide who leads it.</summary>
 internal sealed class RangeObserver(INodes nodes, ILeaderHost host, ICatalog catalog, DiskSurvey disks)
 {
-    /// <param name="range">The range.</param>
     /// <param name="leader">The leader or candidate on this node for which the caller acts; null for none.</param>
     public RangeFacts Observe(RangeId range, RangeLeader? leader)
     {

@@ -6,14 +6,14 @@ namespace GrainDb.Engine.Membership;
 /// <param name="Replica">The node, and the replica that it last said it has.</param>
 /// <param name="Silence">How long the leader has not heard it.</param>
 /// <param name="IsRemoved">Whether it has left the database, and may be stopped for good.</param>
-public sealed record GroupNode(ReplicaDescriptor Replica, TimeSpan Silence, bool IsRemoved);
+internal sealed record GroupNode(ReplicaDescriptor Replica, TimeSpan Silence, bool IsRemoved);
 
 /// <summary>
 /// Chooses the voters of a <see cref="ReplicatedValue"/>: one, three from three nodes on, and five from seven on. Never
 /// two, since they would fail twice as often as one. A group never shrinks because nodes are silent: they may come
 /// back, and their votes are then needed to survive the next loss.
 /// </summary>
-public static class GroupVoters
+internal static class GroupVoters
 {
     /// <summary>
     /// A voter that is silent for so long gives its place to a node that answers. Longer than a restart takes.

@@ -26,7 +26,7 @@ namespace GrainDb.Engine.Membership;
 /// the disk.
 /// </para>
 /// </summary>
-public sealed class ReplicatedValue : IAsyncDisposable
+internal sealed class ReplicatedValue : IAsyncDisposable
 {
     /// <summary>The largest value.</summary>
     public const int MaxBytes = 1 << 20;
@@ -67,7 +67,6 @@ public sealed class ReplicatedValue : IAsyncDisposable
     /// <exception cref="IOException">The files cannot be used now.</exception>
     public ReplicatedValue(ReplicatedValueOptions options, IWalFileSystem files, IReplicaTransport transport)
     {
-        ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _clock = new HybridLogicalClock(options.Time, HybridLogicalClock.DefaultMaxOffset);
         _transport = new ListeningTransport(transport, _clock, _hasRoom);

@@ -12,7 +12,7 @@ namespace GrainDb.Engine.Membership;
 /// <param name="NewNonce">Draws a random number for a campaign.</param>
 /// <param name="Schedule">Runs work on a thread that may block.</param>
 /// <param name="Time">The clocks.</param>
-public sealed record ReplicatedValueOptions(
+internal sealed record ReplicatedValueOptions(
     ReplicaDescriptor Replica,
     string Directory,
     bool IsFirst,

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Membership;
 /// One leadership over a <see cref="ReplicatedValue"/>. Reads are linearizable, and a write replaces exactly the
 /// version that was read.
 /// </summary>
-public sealed class ValueLeader
+internal sealed class ValueLeader
 {
     internal static readonly byte[] Key = [(byte)'v'];
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(5);

@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Topology;
 /// exact share of leaders, but followers come from the walk around the ring. Over many keyspaces that leaves nodes up
 /// to a fifth off. Pure and deterministic.
 /// </summary>
-public static class FollowerBalance
+internal static class FollowerBalance
 {
     /// <summary>Nodes may be this far from their share. Moving more would cost more than it gains.</summary>
     private const double Tolerance = 0.05;
@@ -19,8 +19,6 @@ public static class FollowerBalance
     /// </param>
     public static void Even(HashRing ring, IReadOnlyList<(IReadOnlyCollection<string> Holders, string[] Target)> ranges)
     {
-        ArgumentNullException.ThrowIfNull(ring);
-        ArgumentNullException.ThrowIfNull(ranges);
         var places = ranges
             .SelectMany(range => range.Target)
             .CountBy(name => name, StringComparer.Ordinal)

@@ -193,7 +193,6 @@ internal static class OperationRows
 
     /// <summary>An operation for people.</summary>
     /// <param name="snapshot">What is.</param>
-    /// <param name="operation">The operation.</param>
     /// <param name="waitingFor">What keeps it from going on.</param>
     public static OperationView View(CatalogSnapshot snapshot, OperationRow operation, string? waitingFor)
     {

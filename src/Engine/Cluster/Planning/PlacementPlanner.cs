@@ -18,7 +18,6 @@ internal readonly record struct RangeSize(long? Keys, long? Bytes);
 /// <summary>A range that should be on other nodes, or be led by another one.</summary>
 /// <param name="Range">As it is.</param>
 /// <param name="Target">The nodes that should hold it, preferred leader first.</param>
-/// <param name="Size">Its size.</param>
 internal sealed record PlannedRange(RangeDescriptor Range, string[] Target, RangeSize Size)
 {
     /// <summary>Whether another node gets a replica, or one loses its.</summary>

@@ -32,7 +32,6 @@ internal static class SystemRegions
 
     /// <summary>The system keyspaces whose regions should change, as they should be.</summary>
     /// <param name="snapshot">What is.</param>
-    /// <param name="rings">Its rings.</param>
     /// <param name="areLinked">
     /// Whether the regions are Orleans clusters of their own. Only then can one go on alone, for which it needs
     /// readers.

@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Topology;
 /// Decides which nodes should hold the ranges of a keyspace, given where they are now. Pure and deterministic. A range
 /// never gets fewer replicas than it has: where too few nodes take ranges, nodes that are to leave keep theirs.
 /// </summary>
-public static class TargetPlacement
+internal static class TargetPlacement
 {
     /// <summary>By the weights of the nodes: <see cref="RangePlacement"/>.</summary>
     /// <param name="ring">The nodes that take ranges: not those that are lost or leave.</param>
@@ -19,7 +19,6 @@ public static class TargetPlacement
         int replicationFactor
     )
     {
-        ArgumentNullException.ThrowIfNull(ranges);
         var assigned = RangePlacement.Assign(ring, ranges, replicationFactor);
         return
         [
@@ -54,8 +53,6 @@ public static class TargetPlacement
     /// <returns>Its nodes, preferred leader first.</returns>
     public static IReadOnlyList<string> Keep(HashRing ring, RingRange range, int replicationFactor)
     {
-        ArgumentNullException.ThrowIfNull(ring);
-        ArgumentNullException.ThrowIfNull(range);
         ArgumentOutOfRangeException.ThrowIfLessThan(replicationFactor, 1);
         var staying = range.Replicas.Where(name => ring.TryGetIndex(name, out _));
         var walk = ring.Nodes.Count == 0 ? [] : ring.GetNodes(range.Token, ring.Nodes.Count);

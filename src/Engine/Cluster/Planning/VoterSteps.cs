@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Topology;
 /// </item>
 /// </list>
 /// </summary>
-public static class VoterSteps
+internal static class VoterSteps
 {
     /// <summary>What the leader should do next.</summary>
     /// <param name="voters">The nodes that vote now, the leader among them.</param>
@@ -37,11 +37,6 @@ public static class VoterSteps
         Func<string, string?> regionOf
     )
     {
-        ArgumentNullException.ThrowIfNull(regionOf);
-        ArgumentNullException.ThrowIfNull(voters);
-        ArgumentNullException.ThrowIfNull(target);
-        ArgumentNullException.ThrowIfNull(isUp);
-        ArgumentNullException.ThrowIfNull(canTakeOver);
         var staysLeader = target.Contains(leader, StringComparer.Ordinal);
         if (
             target.Count == 0

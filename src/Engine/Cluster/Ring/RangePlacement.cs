@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Ring;
 /// ranges. Takes O(ranges · nodes) time and memory.
 /// </para>
 /// </summary>
-public static class RangePlacement
+internal static class RangePlacement
 {
     /// <summary>The most ranges of one keyspace.</summary>
     public const int MaxRanges = 1 << 17;
@@ -39,8 +39,6 @@ public static class RangePlacement
         int replicationFactor
     )
     {
-        ArgumentNullException.ThrowIfNull(ring);
-        ArgumentNullException.ThrowIfNull(ranges);
         ArgumentOutOfRangeException.ThrowIfLessThan(replicationFactor, 1);
         if (ranges.Count > MaxRanges)
             throw new ArgumentException(

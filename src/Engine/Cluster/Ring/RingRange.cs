@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Ring;
 /// the range.
 /// </param>
 /// <param name="Replicas">The nodes that hold the range now, with the primary first. Empty for a new range.</param>
-public sealed record RingRange(RangeId Id, ulong Token, IReadOnlyList<string> Replicas)
+internal sealed record RingRange(RangeId Id, ulong Token, IReadOnlyList<string> Replicas)
 {
     /// <summary>Number of keys; null if unknown.</summary>
     public long? Keys { get; init; }
@@ -49,6 +49,5 @@ public sealed record RingRange(RangeId Id, ulong Token, IReadOnlyList<string> Re
 }
 
 /// <summary>The replicas that a range should have.</summary>
-/// <param name="Range">The range.</param>
 /// <param name="Replicas">Distinct nodes: the primary first, then the followers in ring order.</param>
-public sealed record RangeAssignment(RangeId Range, IReadOnlyList<string> Replicas);
+internal sealed record RangeAssignment(RangeId Range, IReadOnlyList<string> Replicas);

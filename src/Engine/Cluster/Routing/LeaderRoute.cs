@@ -8,7 +8,6 @@ namespace GrainDb.Engine.Routing;
 /// node leads, they all end with a <see cref="LeaderReplacedException"/>, and their callers go to the successor. One
 /// timer watches all calls, and none runs while there are none.
 /// </summary>
-/// <param name="node">The node.</param>
 /// <param name="leader">Its leader of the range, if it has one.</param>
 /// <param name="isReplaced">Whether another node is known to lead. Gets how long this one has been silent.</param>
 /// <param name="nodes">Runs the watch.</param>

@@ -28,7 +28,6 @@ internal sealed class LeaderRoutes(
 
     public RequestProfiler Profiler { get; init; } = RequestProfiler.None;
 
-    /// <param name="range">The range.</param>
     /// <param name="descriptor">The range as this node knows it; null if it does not.</param>
     /// <exception cref="GrainDbException">Most of its voters are in unreachable regions.</exception>
     public IKeyRange Find(RangeId range, RangeDescriptor? descriptor) =>

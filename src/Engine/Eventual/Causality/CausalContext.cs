@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Hashing;
 using GrainDb.Engine.Records;
@@ -26,7 +25,7 @@ namespace GrainDb.Engine.Eventual;
 /// No value that the reader has seen is newer. The next write gets a later timestamp, whichever node's clock it uses.
 /// </param>
 /// <param name="KeyHash">The hash of the key that was read (<see cref="HashOf"/>).</param>
-public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint KeyHash)
+internal sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint KeyHash)
 {
     /// <summary>The context of a client that has read nothing.</summary>
     public static readonly CausalContext None = new(VersionVector.Empty, Timestamp.Zero, KeyHash: 0);
@@ -40,7 +39,6 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
     /// </summary>
     public static CausalContext Of(ConflictPolicy policy, DottedSet set, ReadOnlySpan<byte> key)
     {
-        ArgumentNullException.ThrowIfNull(set);
         var seen = set.Context;
         if (seen.Count > EventualLimits.MaxActors)
         {
@@ -81,7 +79,6 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
     /// <summary>Decodes a context.</summary>
     /// <param name="bytes">The encoded context. If it is empty, the result is <see cref="None"/>.</param>
     /// <param name="key">The key to be written with the context.</param>
-    /// <param name="context">The context.</param>
     /// <param name="problem">Why the result is false; otherwise empty.</param>
     public static bool TryDecode(
         ReadOnlyMemory<byte> bytes,

@@ -19,7 +19,7 @@ namespace GrainDb.Engine.Eventual;
 /// separately.
 /// </para>
 /// </summary>
-public sealed class DottedSet : IEquatable<DottedSet>
+internal sealed class DottedSet : IEquatable<DottedSet>
 {
     /// <summary>The state of a key that was never written.</summary>
     public static readonly DottedSet Empty = new(VersionVector.Empty, []);
@@ -54,8 +54,6 @@ public sealed class DottedSet : IEquatable<DottedSet>
     /// </exception>
     public static DottedSet Of(VersionVector context, params Sibling[] siblings)
     {
-        ArgumentNullException.ThrowIfNull(context);
-        ArgumentNullException.ThrowIfNull(siblings);
         for (var index = 0; index < siblings.Length; index++)
         {
             if (!context.Covers(siblings[index].Dot) || (index > 0 && siblings[index - 1].Dot >= siblings[index].Dot))
@@ -70,7 +68,6 @@ public sealed class DottedSet : IEquatable<DottedSet>
     /// <summary>Whether merging the other state would change nothing.</summary>
     public bool Covers(DottedSet other)
     {
-        ArgumentNullException.ThrowIfNull(other);
         return Context.Covers(other.Context)
             && Array.TrueForAll(_siblings, sibling => other.Has(sibling.Dot) || !other.Context.Covers(sibling.Dot));
     }
@@ -80,7 +77,6 @@ public sealed class DottedSet : IEquatable<DottedSet>
     /// </summary>
     public DottedSet Merge(DottedSet other)
     {
-        ArgumentNullException.ThrowIfNull(other);
         if (IsEmpty)
             return other;
         var merged = new List<Sibling>(_siblings.Length + other._siblings.Length);
@@ -123,8 +119,6 @@ public sealed class DottedSet : IEquatable<DottedSet>
     /// <exception cref="InvalidOperationException">The dot was already used.</exception>
     public DottedSet Write(VersionVector seen, Sibling sibling)
     {
-        ArgumentNullException.ThrowIfNull(seen);
-        ArgumentNullException.ThrowIfNull(sibling);
         var known = Context.Join(seen);
         if (known.Covers(sibling.Dot))
             throw new InvalidOperationException($"dot {sibling.Dot} was already used: {known}");

@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Eventual;
 ///         u64 timestamp · u64 expires at (flag 2) · varint length, bytes
 /// </code>
 /// </summary>
-public static class DottedSetCodec
+internal static class DottedSetCodec
 {
     private const byte Format = 1;
     private const byte TombstoneFlag = 1;
@@ -25,7 +25,6 @@ public static class DottedSetCodec
     /// <summary>Encodes a state.</summary>
     public static byte[] Encode(DottedSet set)
     {
-        ArgumentNullException.ThrowIfNull(set);
         var writer = PayloadWriter.OfThread(set.StoredBytes);
         writer.Byte(Format);
         VersionVectorCodec.Write(writer, set.Context);

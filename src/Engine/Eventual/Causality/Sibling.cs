@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Stored">
 /// The media type and the value (<see cref="Records.StoredValue"/>), or the state of a data type.
 /// </param>
-public sealed record Sibling(
+internal sealed record Sibling(
     Dot Dot,
     Timestamp Timestamp,
     bool IsTombstone,

@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Eventual;
 /// up to it. This loses nothing: a replica that creates a dot knows all of its earlier ones, and replicas send only
 /// whole states. Immutable.
 /// </summary>
-public sealed class VersionVector : IEquatable<VersionVector>
+internal sealed class VersionVector : IEquatable<VersionVector>
 {
     /// <summary>The empty set.</summary>
     public static readonly VersionVector Empty = new([]);
@@ -26,7 +26,6 @@ public sealed class VersionVector : IEquatable<VersionVector>
     /// <summary>Creates a vector from dots.</summary>
     public static VersionVector Of(params IEnumerable<Dot> dots)
     {
-        ArgumentNullException.ThrowIfNull(dots);
         var vector = Empty;
         foreach (var dot in dots)
             vector = vector.With(dot);
@@ -49,7 +48,6 @@ public sealed class VersionVector : IEquatable<VersionVector>
     /// <summary>Whether this set contains the other one.</summary>
     public bool Covers(VersionVector other)
     {
-        ArgumentNullException.ThrowIfNull(other);
         return Array.TrueForAll(other._entries, Covers);
     }
 
@@ -74,7 +72,6 @@ public sealed class VersionVector : IEquatable<VersionVector>
     /// <summary>Returns the union of both sets.</summary>
     public VersionVector Join(VersionVector other)
     {
-        ArgumentNullException.ThrowIfNull(other);
         if (Covers(other))
             return this;
         if (other.Covers(this))

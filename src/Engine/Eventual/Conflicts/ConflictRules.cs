@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>Applies a keyspace's conflict policy when states are merged.</summary>
-public static class ConflictRules
+internal static class ConflictRules
 {
     /// <summary>
     /// With <see cref="ConflictPolicy.LastWriterWins"/>, keeps only the sibling with the highest timestamp. Other
@@ -17,7 +17,6 @@ public static class ConflictRules
     /// <param name="losers">The removed siblings.</param>
     public static DottedSet Reduce(ConflictPolicy policy, DottedSet set, out IReadOnlyList<Sibling> losers)
     {
-        ArgumentNullException.ThrowIfNull(set);
         losers = [];
         if (policy != ConflictPolicy.LastWriterWins || set.Siblings.Count < 2)
             return set;
@@ -34,7 +33,6 @@ public static class ConflictRules
         out IReadOnlyList<Sibling> losers
     )
     {
-        ArgumentNullException.ThrowIfNull(ours);
         return Reduce(policy, ours.Merge(theirs), out losers);
     }
 

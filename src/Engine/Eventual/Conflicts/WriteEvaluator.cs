@@ -14,7 +14,6 @@ internal static class WriteEvaluator
     /// <summary>Evaluates a write.</summary>
     /// <param name="policy">The keyspace's policy.</param>
     /// <param name="current">The key's present state on this replica.</param>
-    /// <param name="write">The write.</param>
     /// <param name="dot">The dot of the write. It must be above all earlier ones of its actor.</param>
     /// <param name="now">The time of this replica's clock.</param>
     /// <param name="result">The new state, if the write is accepted.</param>

@@ -1,7 +1,7 @@
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>Times and limits of eventual keyspaces. They are the same on every node of a cluster.</summary>
-public sealed record EventualOptions
+internal sealed record EventualOptions
 {
     /// <summary>The defaults.</summary>
     public static readonly EventualOptions Default = new();

@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Eventual;
 /// Shows what a reader sees of a key's state. A data type exists while any of its siblings does. If an increment and a
 /// deletion are concurrent, the increment stays.
 /// </summary>
-public sealed class EventualStates : IEventualStates
+internal sealed class EventualStates : IEventualStates
 {
     /// <inheritdoc/>
     public EventualContent Read(ConflictPolicy policy, ReadOnlyMemory<byte> state, Timestamp now)

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Eventual;
 /// answer came in time; the request may have been processed, or may still be. Requests may be lost, repeated or arrive
 /// out of order. Implementations do not throw.
 /// </summary>
-public interface IEventualTransport
+internal interface IEventualTransport
 {
     /// <summary>Whether calling a node makes sense now. A wrong answer only costs time.</summary>
     bool IsReachable(string node);

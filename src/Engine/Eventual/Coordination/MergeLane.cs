@@ -23,7 +23,7 @@ namespace GrainDb.Engine.Eventual;
 /// </param>
 /// <param name="room">Limits the bytes that wait for the node, for all of its replicas.</param>
 /// <param name="maxBatchBytes">The most bytes of states in one message. A single larger request is sent alone.</param>
-public sealed class MergeLane(
+internal sealed class MergeLane(
     Func<MergeRequest, Task<MergeAnswer?>> send,
     Action<Action> schedule,
     MergeRoom room,
@@ -41,7 +41,6 @@ public sealed class MergeLane(
     /// <returns>The answer; null if none came in time or too many bytes are waiting.</returns>
     public Task<MergeAnswer?> SendAsync(MergeRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var waiting = new Waiting(request);
         if (!room.TryTake(waiting.Bytes))
             return Task.FromResult<MergeAnswer?>(null);
@@ -152,7 +151,7 @@ public sealed class MergeLane(
 /// no other one waits.
 /// </summary>
 /// <param name="bytes">The limit.</param>
-public sealed class MergeRoom(long bytes)
+internal sealed class MergeRoom(long bytes)
 {
     private readonly Lock _gate = new();
     private long _taken;

@@ -17,7 +17,7 @@ namespace GrainDb.Engine.Eventual;
 /// replica whose node is up but did not answer.
 /// </para>
 /// </summary>
-public sealed class ReadCoordination
+internal sealed class ReadCoordination
 {
     /// <summary>The pause before replicas that did not answer are asked again.</summary>
     private static readonly TimeSpan RepeatPause = TimeSpan.FromMilliseconds(100);

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Eventual;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>Chooses the region and the replicas that coordinate a request. Pure.</summary>
-public static class RegionRouting
+internal static class RegionRouting
 {
     /// <summary>Round trips that differ by less count as equal.</summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(20);
@@ -44,7 +44,6 @@ public static class RegionRouting
         Func<string, string?> unreachableRegionOf
     )
     {
-        ArgumentNullException.ThrowIfNull(configuration);
         if (
             configuration.Regions is null
             || Array.Exists(configuration.Members, member => configuration.RegionOf(member.Node) == own)
@@ -75,7 +74,6 @@ public static class RegionRouting
         EventualLevel level
     )
     {
-        ArgumentNullException.ThrowIfNull(configuration);
         return configuration.Regions is null || level.Kind == EventualLevelKind.Local
             ? configuration.Within(region)
             : configuration with
@@ -103,7 +101,6 @@ public static class RegionRouting
         Func<string, string?> unreachableRegionOf
     )
     {
-        ArgumentNullException.ThrowIfNull(configuration);
         var counted = level.Kind == EventualLevelKind.Local ? configuration.Within(region) : configuration;
         var away = counted
             .All.Where(replica => unreachableRegionOf(replica.Node) is not null)

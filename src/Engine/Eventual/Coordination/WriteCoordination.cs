@@ -1,4 +1,4 @@
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -23,7 +23,7 @@ namespace GrainDb.Engine.Eventual;
 /// At level local the state goes to all regions too, but the answer depends only on the replicas of this one.
 /// </para>
 /// </summary>
-public sealed class WriteCoordination
+internal sealed class WriteCoordination
 {
     /// <summary>The pause before a replica that did not take the state gets it again.</summary>
     private static readonly TimeSpan RepeatPause = TimeSpan.FromMilliseconds(100);
@@ -95,7 +95,6 @@ public sealed class WriteCoordination
     public bool IsOutdated => Volatile.Read(ref _isOutdated);
 
     /// <summary>Carries out a write.</summary>
-    /// <param name="write">The write.</param>
     /// <param name="idempotency">
     /// Makes a repeated request take effect once, as long as this replica or its replacement coordinates all attempts;
     /// null for none.
@@ -107,7 +106,6 @@ public sealed class WriteCoordination
         TimeSpan patience
     )
     {
-        ArgumentNullException.ThrowIfNull(write);
         if (!_configuration.Contains(_replica.Id))
             return EventualWriteResult.Failed(
                 Failure.NotApplied(ErrorCode.RangeMoved, "this replica no longer belongs to the partition")
@@ -136,13 +134,10 @@ public sealed class WriteCoordination
     /// Sends the result of a write to the other replicas. After a refusal this is repeated with a newer configuration;
     /// the write is not evaluated again.
     /// </summary>
-    /// <param name="write">The write.</param>
     /// <param name="local">Its result on this replica.</param>
     /// <param name="patience">How long to wait for the level.</param>
     public async Task<EventualWriteResult> SpreadAsync(EventualWrite write, LocalWrite local, TimeSpan patience)
     {
-        ArgumentNullException.ThrowIfNull(write);
-        ArgumentNullException.ThrowIfNull(local);
         Local = local;
         Begin(write, local);
         await WaitAsync(patience);

@@ -1,5 +1,4 @@
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Eventual;

@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Eventual;
 /// each: 16 bytes actor · varint last · i64 sum · varint deleted up to · i64 sum there      ascending by actor
 /// </code>
 /// </summary>
-public sealed class CounterState : IEquatable<CounterState>
+internal sealed class CounterState : IEquatable<CounterState>
 {
     /// <summary>The counter without increments.</summary>
     public static readonly CounterState Zero = new([]);
@@ -56,7 +56,6 @@ public sealed class CounterState : IEquatable<CounterState>
     /// <summary>Returns the union of both states.</summary>
     public CounterState Join(CounterState other)
     {
-        ArgumentNullException.ThrowIfNull(other);
         var joined = _parts.ToDictionary(part => part.Actor);
         foreach (var theirs in other._parts)
             joined[theirs.Actor] = joined.TryGetValue(theirs.Actor, out var ours) ? ours.Join(theirs) : theirs;
@@ -117,7 +116,6 @@ public sealed class CounterState : IEquatable<CounterState>
         return parts;
     }
 
-    /// <param name="Actor">The actor.</param>
     /// <param name="Last">The actor's last increment.</param>
     /// <param name="Sum">The sum of its increments up to that one.</param>
     /// <param name="DeletedUpTo">The last deleted increment.</param>

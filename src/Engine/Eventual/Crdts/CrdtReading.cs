@@ -3,12 +3,11 @@ using GrainDb.Interfaces.Eventual;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>Computes the content of a data type from the siblings of its key.</summary>
-public static class CrdtReading
+internal static class CrdtReading
 {
     /// <summary>Returns the counter of a key.</summary>
     public static CounterState Counter(DottedSet set)
     {
-        ArgumentNullException.ThrowIfNull(set);
         return set.Siblings.Aggregate(CounterState.Zero, (joined, sibling) =>
             joined.Join(CounterState.Decode(sibling.Stored))
         );
@@ -17,7 +16,6 @@ public static class CrdtReading
     /// <summary>Returns the set, map or register of a key.</summary>
     public static DotMapState Map(DottedSet set)
     {
-        ArgumentNullException.ThrowIfNull(set);
         return set.Siblings.Aggregate(DotMapState.Empty, (joined, sibling) =>
             joined.Join(DotMapState.Decode(sibling.Stored))
         );

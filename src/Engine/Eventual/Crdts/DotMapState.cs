@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Dot">The write.</param>
 /// <param name="Timestamp">When it was written.</param>
 /// <param name="Value">The field's value; empty for an element of a set.</param>
-public readonly record struct FieldWrite(Dot Dot, Timestamp Timestamp, ReadOnlyMemory<byte> Value)
+internal readonly record struct FieldWrite(Dot Dot, Timestamp Timestamp, ReadOnlyMemory<byte> Value)
 {
     /// <summary>Whether this write wins over a concurrent one.</summary>
     public bool WinsOver(FieldWrite other) => (Timestamp, Dot).CompareTo((other.Timestamp, other.Dot)) > 0;
@@ -30,7 +30,7 @@ public readonly record struct FieldWrite(Dot Dot, Timestamp Timestamp, ReadOnlyM
 ///       · varint length, value      ascending by name, by dot
 /// </code>
 /// </summary>
-public sealed class DotMapState : IEquatable<DotMapState>
+internal sealed class DotMapState : IEquatable<DotMapState>
 {
     /// <summary>The state without names and without seen writes.</summary>
     public static readonly DotMapState Empty = new(
@@ -75,7 +75,6 @@ public sealed class DotMapState : IEquatable<DotMapState>
     /// <param name="fields">The names with their values. If a name is repeated, the last one counts.</param>
     public DotMapState Set(FieldWrite write, IEnumerable<CrdtField> fields)
     {
-        ArgumentNullException.ThrowIfNull(fields);
         var names = Copy(_names);
         foreach (var field in fields)
             names[field.Name] = [write with { Value = field.Value }];
@@ -88,7 +87,6 @@ public sealed class DotMapState : IEquatable<DotMapState>
     /// <param name="seen">The writes that the caller has read; only these are removed. Null removes all.</param>
     public DotMapState Remove(Dot dot, IEnumerable<CrdtField> fields, VersionVector? seen)
     {
-        ArgumentNullException.ThrowIfNull(fields);
         var names = Copy(_names);
         foreach (var field in fields)
         {
@@ -119,7 +117,6 @@ public sealed class DotMapState : IEquatable<DotMapState>
     /// <summary>Returns the union of both states.</summary>
     public DotMapState Join(DotMapState other)
     {
-        ArgumentNullException.ThrowIfNull(other);
         var names = new SortedList<ReadOnlyMemory<byte>, FieldWrite[]>(KeyComparer.Instance);
         foreach (var name in _names.Keys.Concat(other._names.Keys))
         {

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Eventual;
 /// Hints of an old epoch. Comparisons have delivered their states since, so they are removed.
 /// </param>
 /// <param name="IsComplete">Whether no hint is left for the target.</param>
-public readonly record struct HandoffReport(int Delivered, int Voided, bool IsComplete);
+internal readonly record struct HandoffReport(int Delivered, int Voided, bool IsComplete);
 
 /// <summary>
 /// Delivers the hints that a node keeps to their replicas, oldest first, at a bounded rate. A delivered hint is
@@ -22,7 +22,7 @@ public readonly record struct HandoffReport(int Delivered, int Voided, bool IsCo
 /// <param name="configurations">Who holds a partition now; null when it does not exist any more.</param>
 /// <param name="options">Bounds.</param>
 /// <param name="time">For the rate.</param>
-public sealed class Handoff(
+internal sealed class Handoff(
     HintStore store,
     IEventualTransport transport,
     Func<RangeId, PartitionConfiguration?> configurations,
@@ -34,7 +34,6 @@ public sealed class Handoff(
     /// <exception cref="OperationCanceledException">The caller gave up.</exception>
     public async Task<HandoffReport> RunAsync(ReplicaDescriptor target, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(target);
         var throttle = new Throttle(options.BytesPerSecond, time);
         var (delivered, voided) = (0, 0);
         while (store.Peek(target.Id, options.MaxBatchBytes) is { Count: > 0 } hints)

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
@@ -19,7 +19,7 @@ namespace GrainDb.Engine.Eventual;
 /// until the target has noted that itself. No write waits for room.
 /// </para>
 /// </summary>
-public sealed class HintStore : IDisposable
+internal sealed class HintStore : IDisposable
 {
     private const int CheckpointSliceBytes = 256 * 1024;
     private const byte HintsBlock = 1;
@@ -102,7 +102,6 @@ public sealed class HintStore : IDisposable
 
     /// <summary>Opens a node's hint log and recovers it after a crash, or creates it.</summary>
     /// <param name="options">Where, and within which bounds.</param>
-    /// <param name="files">The files.</param>
     /// <param name="clock">The node's clock; moved above every timestamp in the log.</param>
     /// <param name="schedule">Runs a flush, which blocks for the disk, on some thread that may wait.</param>
     /// <exception cref="WalCorruptionException">
@@ -118,9 +117,6 @@ public sealed class HintStore : IDisposable
         Action<Action> schedule
     )
     {
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(clock);
-        ArgumentNullException.ThrowIfNull(schedule);
         var log = WriteAheadLog.Open(options.Wal, files, options.Directory, NoRange, options.Incarnation);
         try
         {
@@ -142,7 +138,6 @@ public sealed class HintStore : IDisposable
     /// <summary>Stores a hint, or notes durably that its target lacks something.</summary>
     public Task<HintAnswer> StoreAsync(Hint hint)
     {
-        ArgumentNullException.ThrowIfNull(hint);
         return _commits.RunAsync<HintAnswer>(
             new(
                 hint.Key.Length + hint.State.Length,
@@ -158,7 +153,6 @@ public sealed class HintStore : IDisposable
     /// </summary>
     public Task<CloseHintsAnswer> CloseAsync(CloseHintsRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var refused = new CloseHintsAnswer(IsClosed: false, 0);
         return _commits.RunAsync<CloseHintsAnswer>(
             new(0, batch => Close(batch, request), _ => refused) { GivesRoomBack = true },

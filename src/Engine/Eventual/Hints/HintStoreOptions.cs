@@ -1,4 +1,4 @@
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Wal;
 
@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Incarnation">Identity of the log; drawn when it is created.</param>
 /// <param name="Wal">Log settings.</param>
 /// <param name="GroupCommit">Bounds of what may wait for a flush.</param>
-public sealed record HintStoreOptions(
+internal sealed record HintStoreOptions(
     string Directory,
     Guid Incarnation,
     WalOptions Wal,

@@ -9,8 +9,7 @@ namespace GrainDb.Engine.Eventual;
 /// <summary>A hint that a node keeps.</summary>
 /// <param name="Lsn">The record that brought it.</param>
 /// <param name="Created">When, by the node's clock.</param>
-/// <param name="Hint">The hint.</param>
-public sealed record StoredHint(Lsn Lsn, Timestamp Created, Hint Hint)
+internal sealed record StoredHint(Lsn Lsn, Timestamp Created, Hint Hint)
 {
     /// <summary>Bytes of key and state.</summary>
     public long Bytes => Hint.Key.Length + Hint.State.Length;
@@ -41,9 +40,8 @@ public sealed record StoredHint(Lsn Lsn, Timestamp Created, Hint Hint)
 }
 
 /// <summary>A replica that lacks hints: one whose quota was used up, or whose hints grew too old.</summary>
-/// <param name="Partition">The partition.</param>
 /// <param name="Target">The replica.</param>
-public readonly record struct HintTarget(RangeId Partition, ReplicaDescriptor Target)
+internal readonly record struct HintTarget(RangeId Partition, ReplicaDescriptor Target)
 {
     internal static void Write(PayloadWriter to, ReplicaDescriptor target)
     {

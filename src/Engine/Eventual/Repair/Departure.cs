@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>What its node does with a replica that the partition's row no longer names.</summary>
-public enum DepartureStep
+internal enum DepartureStep
 {
     /// <summary>Keep it, and try again.</summary>
     Wait,
@@ -23,13 +23,13 @@ public enum DepartureStep
 /// <param name="Step">What to do.</param>
 /// <param name="Problem">Why it must wait; otherwise empty.</param>
 /// <param name="Refused">See <see cref="ExchangeReport.Refused"/>.</param>
-public sealed record DepartureVerdict(DepartureStep Step, string Problem = "", int Refused = 0);
+internal sealed record DepartureVerdict(DepartureStep Step, string Problem = "", int Refused = 0);
 
 /// <summary>
 /// Hands over the states of a replica that has left its partition: by a move, or because it was replaced while its node
 /// ran with another data directory. It may have the only copy of a write, so it is deleted only if the others took all.
 /// </summary>
-public sealed class Departure(
+internal sealed class Departure(
     EventualReplica replica,
     string node,
     IEventualTransport transport,
@@ -52,8 +52,6 @@ public sealed class Departure(
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(configuration);
-        ArgumentNullException.ThrowIfNull(compared);
         if (!replica.Standing.IsJoined)
             return new(DepartureStep.Delete); // it took nothing
         if (configuration.Members.Any(member => member.Node == node) && await AreEmptyAsync(configuration, leaving))

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Sent">States that were sent to the other one.</param>
 /// <param name="TreeBytes">Bytes of hashes and keys that were compared.</param>
 /// <param name="StateBytes">Bytes of states that were moved.</param>
-public sealed record ExchangeReport(
+internal sealed record ExchangeReport(
     bool IsComplete,
     string Problem,
     int Differing,
@@ -29,7 +29,6 @@ public sealed record ExchangeReport(
     /// <summary>Adds up two results.</summary>
     public ExchangeReport Plus(ExchangeReport other)
     {
-        ArgumentNullException.ThrowIfNull(other);
         return new(
             IsComplete && other.IsComplete,
             Problem.Length > 0 ? Problem : other.Problem,

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Eventual;
 /// survived on any one of them.
 /// </para>
 /// </summary>
-public sealed class PartitionRepair
+internal sealed class PartitionRepair
 {
     private readonly EventualReplica _replica;
     private readonly IEventualTransport _transport;
@@ -55,7 +55,6 @@ public sealed class PartitionRepair
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(configuration);
         if (!_replica.Standing.IsJoined && await JoinAsync(configuration) is { } problem)
             return ExchangeReport.None with { IsComplete = false, Problem = problem };
         var began = _time.GetUtcNow();
@@ -89,7 +88,6 @@ public sealed class PartitionRepair
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(configuration);
         return new Exchange(_replica, partner, _transport, _options, _time, configuration, cancellationToken)
         {
             MayOnlyFetch = LeaversMayStayBehind && configuration.IsJoint && !configuration.Incoming.Contains(partner),

@@ -18,7 +18,7 @@ namespace GrainDb.Engine.Eventual;
 /// know to be deleted. A configuration that changes meanwhile, and a replica that restarts, end the round as well.
 /// </para>
 /// </summary>
-public sealed class TombstoneRound
+internal sealed class TombstoneRound
 {
     private readonly EventualReplica _replica;
     private readonly IEventualTransport _transport;
@@ -65,7 +65,6 @@ public sealed class TombstoneRound
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(hintKeepers);
         var early = EventualFaults.CollectEarly;
         if (_configuration.IsJoint)
             return null;

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Eventual;
 /// The key's hash decides, so that the replicas share the work. Each region has a coordinator of its own, so that it
 /// can write while it is cut off.
 /// </summary>
-public static class IdempotencyCoordinator
+internal static class IdempotencyCoordinator
 {
     /// <summary>Returns the coordinating replica.</summary>
     /// <param name="configuration">
@@ -19,7 +19,6 @@ public static class IdempotencyCoordinator
     /// <param name="key">The user's key.</param>
     public static ReplicaDescriptor Of(PartitionConfiguration configuration, ReadOnlySpan<byte> key)
     {
-        ArgumentNullException.ThrowIfNull(configuration);
         string[] nodes = configuration.Coordinators ?? [.. NodesOf(configuration.Members)];
         var node = nodes[(int)(XxHash3.HashToUInt64(key) % (ulong)nodes.Length)];
         return Array.Find(configuration.Members, member => member.Node == node) ?? configuration.Members[0];
@@ -33,8 +32,6 @@ public static class IdempotencyCoordinator
     /// <param name="members">The replicas after.</param>
     public static string[] After(PartitionConfiguration before, ReplicaDescriptor[] members)
     {
-        ArgumentNullException.ThrowIfNull(before);
-        ArgumentNullException.ThrowIfNull(members);
         return
         [
             .. members

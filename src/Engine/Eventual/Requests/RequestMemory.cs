@@ -51,7 +51,6 @@ internal sealed class RequestMemory(Guid[] ownActors, IdempotencyBounds bounds)
     /// Adds a result, unless it was already loaded from a checkpoint. A result of another replica cannot be refused, so
     /// it gets a guarantee only while there is room.
     /// </summary>
-    /// <param name="result">The result.</param>
     /// <param name="logged">The timestamp of its record.</param>
     public void Add(RequestResult result, Timestamp logged)
     {

@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Eventual;
 /// What others ask of a replica. With runs, a read of states blocks. It takes the standing first, so its states are at
 /// least as new as its epoch.
 /// </content>
-public sealed partial class EventualReplica
+internal sealed partial class EventualReplica
 {
     /// <summary>Stands for the answer of a merge that has filled its batch, and goes on in the next.</summary>
     private static readonly MergeAnswer Unfinished = new(EventualOutcome.Unable, "");
@@ -69,7 +69,6 @@ public sealed partial class EventualReplica
     /// </summary>
     public Task<MergeAnswer> MergeAsync(MergeRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         Queue<(ReadOnlyMemory<byte> Key, DottedSet State)> items;
         try
         {
@@ -107,7 +106,6 @@ public sealed partial class EventualReplica
     /// <summary>Finds the stored result of a write with an idempotency key.</summary>
     public RequestAnswer FindRequest(RequestQuery query)
     {
-        ArgumentNullException.ThrowIfNull(query);
         lock (_gate)
         {
             var outcome = Check(_standing, query.Replica, query.Configuration);
@@ -141,7 +139,6 @@ public sealed partial class EventualReplica
     /// <param name="write">A write of any kind.</param>
     public bool LacksWhatGoes(EventualWrite write)
     {
-        ArgumentNullException.ThrowIfNull(write);
         var isType = CrdtReading.IsCrdt(Options.Policy);
         var mayLack = !isType || write.Kind == EventualWriteKind.Delete || write.Operation?.Action == CrdtAction.Remove;
         if (
@@ -168,7 +165,6 @@ public sealed partial class EventualReplica
     /// <summary>The state of a key.</summary>
     public StateAnswer Read(StateRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var standing = Standing;
         try
         {
@@ -198,7 +194,6 @@ public sealed partial class EventualReplica
     /// </remarks>
     public async Task<ExchangeAnswer> OpenExchangeAsync(ExchangeRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var standing = Standing;
         var isNew =
             request.Configuration > standing.Configuration || (request.Epoch > standing.Epoch && standing.IsJoined);
@@ -224,7 +219,6 @@ public sealed partial class EventualReplica
     /// <summary>Children of nodes of the tree.</summary>
     public TreeAnswer GetTree(TreeRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         if (
             request.Level is < 0 or >= MerkleTree.Levels - 1
             || request.Nodes.Any(node => (uint)node >= (uint)MerkleTree.NodesOf(request.Level))
@@ -249,7 +243,6 @@ public sealed partial class EventualReplica
     /// <summary>A page of the keys of a leaf, and of further leaves that fit.</summary>
     public LeafAnswer GetLeaf(LeafRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         if ((uint)request.Leaf >= MerkleTree.Leaves)
             return new(EventualOutcome.Unable, [], IsLast: true);
         var standing = Standing;
@@ -293,7 +286,6 @@ public sealed partial class EventualReplica
     /// <summary>States of keys.</summary>
     public StatesAnswer GetStates(StatesRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var standing = Standing;
         try
         {
@@ -321,7 +313,6 @@ public sealed partial class EventualReplica
     /// <summary>A page of all states, for a backup.</summary>
     public StatesPage Export(StatesExport request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var standing = Standing;
         try
         {
@@ -348,7 +339,6 @@ public sealed partial class EventualReplica
     /// <summary>Carries out a step of a round that forgets tombstones. Durable before the answer.</summary>
     public Task<RoundAnswer> StepAsync(RoundRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         return _commits.RunAsync<RoundAnswer>(
             new(0, batch => Step(batch, request), exception => Unable(exception.Message)) { GivesRoomBack = true },
             refusal => Unable(refusal.Reason)
@@ -444,7 +434,9 @@ public sealed partial class EventualReplica
             _ => null
         );
 
-    private Task<bool> FollowAsync(long configuration, long epoch) =>
+    /// <summary>Adopts a configuration. Requests by an older one are refused from now on.</summary>
+    /// <returns>Whether that is durable.</returns>
+    public Task<bool> FollowAsync(long configuration, long epoch) =>
         ChangeAsync(standing =>
             standing with
             {

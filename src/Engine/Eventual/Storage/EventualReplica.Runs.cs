@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Eventual;
 
 /// <content>Moves the replica's states to runs, and reads them where that may need the disk.</content>
-public sealed partial class EventualReplica : IRunOwner
+internal sealed partial class EventualReplica : IRunOwner
 {
     private readonly RunDirectory? _runFiles;
 

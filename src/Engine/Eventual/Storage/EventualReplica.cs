@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
@@ -29,7 +29,7 @@ namespace GrainDb.Engine.Eventual;
 /// sync, then shows and answers them. A gate guards everything mutable. It is held for short sections and never across
 /// an await or a write.
 /// </summary>
-public sealed partial class EventualReplica : ILoggedReplica, IDisposable
+internal sealed partial class EventualReplica : ILoggedReplica, IDisposable
 {
     private const int CheckpointSliceBytes = 256 * 1024;
 
@@ -101,7 +101,6 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
 
     /// <summary>Opens the replica and recovers it after a crash, or creates it.</summary>
     /// <param name="options">What it is.</param>
-    /// <param name="files">The files.</param>
     /// <param name="clock">The node's clock; moved above every timestamp in the log.</param>
     /// <param name="schedule">Runs a flush, which blocks for the disk, on some thread that may wait.</param>
     /// <exception cref="WalCorruptionException">
@@ -117,9 +116,6 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         Action<Action> schedule
     )
     {
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(clock);
-        ArgumentNullException.ThrowIfNull(schedule);
         var log = WriteAheadLog.OpenInTurns(
             options.Wal,
             files,

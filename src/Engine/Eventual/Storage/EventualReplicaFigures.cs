@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Root">Root of its tree: equal on replicas that agree.</param>
 /// <param name="Status">What its log can do.</param>
 /// <param name="StatusReason">Why it is not healthy; null when it is.</param>
-public sealed record EventualReplicaFigures(
+internal sealed record EventualReplicaFigures(
     long Keys,
     long Bytes,
     long Conflicted,

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
@@ -10,7 +10,6 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>What one replica of an eventual partition is and how it keeps its log.</summary>
-/// <param name="Partition">Its partition.</param>
 /// <param name="Incarnation">
 /// Its identity, and the actor of its dots: drawn when it is created, and never used again, not even after its disk was
 /// lost.
@@ -20,7 +19,7 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Beginning">Its standing when it is created.</param>
 /// <param name="Wal">Log settings.</param>
 /// <param name="GroupCommit">Bounds of what may wait for a flush.</param>
-public sealed record EventualReplicaOptions(
+internal sealed record EventualReplicaOptions(
     RangeId Partition,
     Guid Incarnation,
     string Directory,

@@ -47,7 +47,6 @@ internal sealed class GroupCommit<TBatch> : ITurnTaker
     private readonly List<LogOperation<TBatch>> _taken = [];
     private TBatch? _batch;
 
-    /// <param name="log">The log.</param>
     /// <param name="bounds">Of what may wait.</param>
     /// <param name="schedule">Runs a flush on some thread that may wait.</param>
     /// <param name="begin">An empty batch on the durable state.</param>

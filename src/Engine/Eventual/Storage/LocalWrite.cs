@@ -8,10 +8,9 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Failure">Why it failed; then the rest has no meaning.</param>
 /// <param name="State">The key's encoded state.</param>
 /// <param name="Dot">The name of the write.</param>
-/// <param name="Timestamp">Its timestamp.</param>
 /// <param name="Existed">Whether a value could be read here before.</param>
 /// <param name="Epoch">The replica's epoch.</param>
-public sealed record LocalWrite(
+internal sealed record LocalWrite(
     Failure? Failure,
     ReadOnlyMemory<byte> State,
     Dot Dot,

@@ -118,7 +118,6 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     }
 
     /// <summary>Removes keys that were <see cref="NoteRead">read</see>.</summary>
-    /// <param name="keys">The keys.</param>
     /// <param name="hasRoom">
     /// Whether the log has room for a batch of so many bytes. If not, the keys go without a record. A crash before the
     /// next checkpoint then brings them back, as at a replica that the round has not reached.

@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="NeedsRepair">
 /// Whether it may lack writes that it, or a replica that it replaced, acknowledged. Then it does not count for reads.
 /// </param>
-public readonly record struct ReplicaStanding(
+internal readonly record struct ReplicaStanding(
     long Epoch,
     long Floor,
     long Configuration,

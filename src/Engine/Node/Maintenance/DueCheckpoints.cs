@@ -1,6 +1,6 @@
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Moves;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;

@@ -1,6 +1,6 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;

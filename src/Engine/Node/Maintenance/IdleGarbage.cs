@@ -1,5 +1,5 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;

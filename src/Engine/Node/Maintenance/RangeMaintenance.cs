@@ -1,7 +1,7 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;

@@ -1,5 +1,5 @@
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;

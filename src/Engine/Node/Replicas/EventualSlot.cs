@@ -1,6 +1,7 @@
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;

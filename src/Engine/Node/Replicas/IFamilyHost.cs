@@ -22,7 +22,6 @@ internal interface IFamilyHost
     /// <summary>
     /// Ends what this replica does and deletes it; its id does not come back. Another replica of the range stays.
     /// </summary>
-    /// <param name="range">The range.</param>
     /// <param name="replica">The replica's id.</param>
     /// <param name="epoch">
     /// Of the leader that wants it. A replica that has promised a higher one has a leader that may need it, also while

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Threading.Channels;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Storage;
@@ -68,7 +67,6 @@ internal sealed class ReplicaHost(
     }
 
     /// <summary>The replica with this id, opened where it is idle.</summary>
-    /// <param name="range">The range.</param>
     /// <param name="replica">The id that is meant; another replica of the range on this node is not touched.</param>
     /// <param name="byLeader">Whether a leader asks, which then fills a replica that has to be rebuilt.</param>
     public ValueTask<FoundReplica> FindAsync(RangeId range, Guid replica, bool byLeader)
@@ -179,7 +177,6 @@ internal sealed class ReplicaHost(
     /// The replica's disk failed, or its leader's records contradict what is committed: it answers nothing until it is
     /// opened again.
     /// </summary>
-    /// <param name="range">The range.</param>
     /// <param name="acceptor">
     /// The replica, as it was open when that happened; one that was opened since is not concerned.
     /// </param>

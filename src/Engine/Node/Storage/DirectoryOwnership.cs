@@ -51,7 +51,7 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
     /// writes the mark. Later ones need that mark.
     /// </summary>
     /// <exception cref="IOException">Another process has the lock, the mark is gone, or a file fails.</exception>
-    /// <exception cref="Grains.Hosting.NodeStartException">A later release has used the directory.</exception>
+    /// <exception cref="Engine.Storage.NodeStartException">A later release has used the directory.</exception>
     public IDisposable Acquire()
     {
         lock (_gate)

@@ -1,7 +1,7 @@
-namespace GrainDb.Engine.Life;
+namespace GrainDb.Engine.Storage;
 
 /// <summary>What a node has of a replica.</summary>
-public enum LifeState
+internal enum LifeState
 {
     /// <summary>Its files.</summary>
     Idle,
@@ -17,7 +17,7 @@ public enum LifeState
 }
 
 /// <summary>What an operator should hear of a replica, each time with a reason.</summary>
-public enum LifeNews
+internal enum LifeNews
 {
     /// <summary>It broke.</summary>
     Broken,

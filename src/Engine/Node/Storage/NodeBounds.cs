@@ -1,4 +1,3 @@
-using GrainDb.Engine.Life;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;

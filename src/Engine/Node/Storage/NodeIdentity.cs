@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Engine.Storage;
 

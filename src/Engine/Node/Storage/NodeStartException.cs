@@ -1,6 +1,6 @@
 // Released programs catch it under this name, and GrainDb.Grains forwards it.
 #pragma warning disable IDE0130
-namespace GrainDb.Grains.Hosting;
+namespace GrainDb.Engine.Storage;
 
 #pragma warning restore IDE0130
 

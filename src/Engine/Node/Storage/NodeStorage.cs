@@ -3,7 +3,6 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

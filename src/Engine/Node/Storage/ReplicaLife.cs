@@ -1,6 +1,6 @@
 using GrainDb.Engine.Wal;
 
-namespace GrainDb.Engine.Life;
+namespace GrainDb.Engine.Storage;
 
 /// <summary>
 /// The life of one replica on its node while one process runs: it is opened when somebody needs it, closed when it is
@@ -18,7 +18,7 @@ namespace GrainDb.Engine.Life;
 /// <param name="tell">
 /// Told what an operator should hear; the same reason only once until the replica is open again.
 /// </param>
-public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, string> tell)
+internal sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, string> tell)
 {
     internal static readonly TimeSpan DefaultReopeningPause = TimeSpan.FromSeconds(5);
     internal static readonly TimeSpan DefaultRebuildPause = TimeSpan.FromSeconds(30);
@@ -95,7 +95,6 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     /// <param name="tryPutAside">Puts its log aside, durably. False when its promise is lost too.</param>
     public void Open(bool byLeader, Action open, Func<bool> tryPutAside)
     {
-        ArgumentNullException.ThrowIfNull(tryPutAside);
         var wasBroken = _brokenReason is not null;
         _unmendedReason = _brokenReason ?? _unmendedReason;
         if (!FindsDamage(open) || !wasBroken || !byLeader || !MayBegin(ref _rebuiltAt, PauseBetweenRebuilds))

@@ -3,7 +3,6 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;

@@ -7,7 +7,6 @@ namespace GrainDb.Engine.Storage;
 internal static class ShortLog
 {
     /// <summary>The opening cuts the damaged bytes off, so a copy of them stays until an operator deletes it.</summary>
-    /// <param name="files">The files.</param>
     /// <param name="incarnation">The log's id.</param>
     /// <param name="loss">What the opening has found.</param>
     /// <param name="aside">How the copy's path begins. It ends with a hash, so a repeated call makes no other.</param>

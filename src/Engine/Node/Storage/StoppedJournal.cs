@@ -1,6 +1,5 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Inspection;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -21,7 +21,7 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="partitioning">The partitioning of its keyspace.</param>
 /// <param name="node">The node's stable name.</param>
 /// <param name="region">The node's region.</param>
-public sealed class FollowerReader(
+internal sealed class FollowerReader(
     ReplicaAcceptor acceptor,
     RangeDescriptor descriptor,
     KeyspacePartitioning partitioning,
@@ -57,7 +57,6 @@ public sealed class FollowerReader(
     private ReadResult? TryRead(RangeRead request, FetchedAnswers? fetched, out LayerQuery? missing)
     {
         missing = null;
-        ArgumentNullException.ThrowIfNull(request);
         lock (acceptor.Replica.Gate)
         {
             if (
@@ -91,7 +90,6 @@ public sealed class FollowerReader(
     /// <summary>Reads a page.</summary>
     public async ValueTask<ScanResult> ScanAsync(RangeScan request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var page = new ScanPage(request, descriptor, partitioning, acceptor.Replica.Options.Capacity, acceptor.Time);
         var at = request.AsOf;
         if (request.MayReadEarlier && acceptor.Applier.NewestSnapshot < at)

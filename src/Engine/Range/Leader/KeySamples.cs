@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="Middle">A routing key that divides the requests into about equal parts.</param>
 /// <param name="Hottest">The routing key with the most requests.</param>
 /// <param name="Share">The part of all requests that it has.</param>
-public sealed record RangeHeat(ReadOnlyMemory<byte> Middle, ReadOnlyMemory<byte> Hottest, double Share)
+internal sealed record RangeHeat(ReadOnlyMemory<byte> Middle, ReadOnlyMemory<byte> Hottest, double Share)
 {
     /// <summary>The user's key with the most requests; null if they are scans from a start that is no key.</summary>
     public byte[]? FindHotKey(KeyspacePartitioning partitioning) =>

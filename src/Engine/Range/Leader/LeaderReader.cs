@@ -50,7 +50,6 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// <returns>Null if the read would have to wait, even for the gate, or would fail. It then has no effect.</returns>
     public ReadResult? TryRead(RangeRead request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         if (!_replica.Gate.TryEnter())
             return null;
         try
@@ -77,7 +76,6 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// <summary>See <see cref="IKeyRange.ReadAsync"/>.</summary>
     public async ValueTask<ReadResult> ReadAsync(RangeRead request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var deadline = leadership.IntentDeadline();
         FetchedAnswers? fetched = null;
         Timestamp? arrived = null;
@@ -128,7 +126,6 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// <summary>See <see cref="IKeyRange.ScanAsync"/>.</summary>
     public async ValueTask<ScanResult> ScanAsync(RangeScan request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var page = new ScanPage(
             request,
             _descriptor,
@@ -214,7 +211,6 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// <summary>See <see cref="IKeyRange.HistoryAsync"/>.</summary>
     public async ValueTask<HistoryResult> HistoryAsync(RangeHistory request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var limit = request.Limit is > 0 and < KeyLimits.MaxHistoryVersions
             ? request.Limit
             : KeyLimits.MaxHistoryVersions;
@@ -279,7 +275,6 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// <summary>See <see cref="IKeyRange.ExportAsync"/>.</summary>
     public async ValueTask<ExportPage> ExportAsync(RangeExport request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var deadline = leadership.IntentDeadline();
         var rows = new List<MvccRow>();
         ExportPage? page = null;
@@ -339,7 +334,6 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// <summary>See <see cref="IKeyRange.RefreshAsync"/>.</summary>
     public async ValueTask<Failure?> RefreshAsync(RangeRefresh request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var failure = await leadership.ReadAsync(
             deadline => TryRefresh(request, deadline),
             () => TransactionConflicts.Queries(request.Keys, request.Intervals, request.After, request.UpTo)

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using GrainDb.Engine.Filters;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;

@@ -109,7 +109,6 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// Frees the keys of an applied prepare whose decision has just been proposed. Whatever builds on that follows it
     /// in the log, and is taken back with it.
     /// </summary>
-    /// <param name="transaction">The transaction.</param>
     /// <param name="commit">Zero for an abort. The clock must be above it.</param>
     public void Free(PreparedTransaction transaction, Timestamp commit)
     {

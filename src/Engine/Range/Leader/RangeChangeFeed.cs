@@ -22,7 +22,7 @@ namespace GrainDb.Engine.Ranges;
 /// After a crash, readers continue with the next leader from their last position.
 /// </para>
 /// </summary>
-public sealed class RangeChangeFeed
+internal sealed class RangeChangeFeed
 {
     /// <summary>How long the newest versions are remembered after the last request.</summary>
     private static readonly TimeSpan RememberFor = TimeSpan.FromMinutes(1);
@@ -65,11 +65,9 @@ public sealed class RangeChangeFeed
     }
 
     /// <summary>See <see cref="IKeyRange.ChangesAsync"/>.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="cancellationToken">Ends the request.</param>
     public async ValueTask<RangeChangesResult> ReadAsync(RangeChanges request, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var wait = request.Wait < ChangeLimits.MaxRangeWait ? request.Wait : ChangeLimits.MaxRangeWait;
         var until = _time.GetTimestamp() + (long)(wait.TotalSeconds * _time.TimestampFrequency);
         var interval = new ChangeInterval(request, _leadership.Descriptor, _leadership.Options.Partitioning);

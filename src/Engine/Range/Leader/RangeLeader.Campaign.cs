@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>Beginning and end of the leadership, and changes of its voters.</summary>
-public sealed partial class RangeLeader
+internal sealed partial class RangeLeader
 {
     private volatile Campaign? _campaign;
     private volatile string _transferee = "";

@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Ranges;
 /// The readers of the range. They are not in its log: the host names them, at first by
 /// <see cref="RangeLeaderOptions.Descriptor"/>.
 /// </summary>
-public sealed partial class RangeLeader
+internal sealed partial class RangeLeader
 {
     // Guarded by the gate. Null until the host names others than the descriptor has.
     private ReplicaDescriptor[]? _readers;
@@ -44,7 +44,6 @@ public sealed partial class RangeLeader
     /// </summary>
     public void SetReaders(ReplicaDescriptor[] readers)
     {
-        ArgumentNullException.ThrowIfNull(readers);
         lock (_replica.Gate)
         {
             _readers = readers;

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Ranges;
 /// Sealing an empty range, so that the range after it can take its interval. One record decides it, and there is no
 /// way back. See docs/protocols/merging.md.
 /// </summary>
-public sealed partial class RangeLeader
+internal sealed partial class RangeLeader
 {
     /// <summary>An older transaction may stay prepared for long, and others would wait in vain.</summary>
     private static readonly TimeSpan MaxPreparedAge = TimeSpan.FromSeconds(1);

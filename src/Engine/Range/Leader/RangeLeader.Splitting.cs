@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Ranges;
 /// the transactions of a range by its id. From the record on, this leader answers nothing any more: the next leader of
 /// each part begins above everything that was read here.
 /// </summary>
-public sealed partial class RangeLeader
+internal sealed partial class RangeLeader
 {
     /// <summary>How long new transactions wait for those that are prepared.</summary>
     private static readonly TimeSpan SplitTimeout = TimeSpan.FromSeconds(3);
@@ -38,7 +38,6 @@ public sealed partial class RangeLeader
     /// </summary>
     /// <param name="key">The first key of the new range.</param>
     /// <param name="right">The new range.</param>
-    /// <param name="voters">Its voters.</param>
     /// <returns>
     /// Null if the range is split. If the outcome is unknown, the next leader knows it
     /// (<see cref="State.RangeReplica.Bound"/>).

@@ -8,12 +8,11 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>Plain writes.</summary>
-public sealed partial class RangeLeader
+internal sealed partial class RangeLeader
 {
     /// <summary>Commits all writes of a request at one timestamp.</summary>
     public ValueTask<WriteResult> WriteAsync(RangeWrite request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         return request.Level == WriteLevel.Quorum
             ? _leadership.WithRoomAsync(request, _writeNow)
             : WriteBeyondQuorumAsync(request);

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
@@ -41,7 +41,7 @@ namespace GrainDb.Engine.Ranges;
 /// no caller's code runs while the gate is held.
 /// </para>
 /// </summary>
-public sealed partial class RangeLeader
+internal sealed partial class RangeLeader
     : IKeyRange,
         IReplicatedLogObserver,
         ReplicaAcceptor.IContender,
@@ -68,9 +68,6 @@ public sealed partial class RangeLeader
     /// <summary>Creates a leader that does not serve yet.</summary>
     public RangeLeader(ReplicaAcceptor acceptor, IReplicaTransport transport, RangeLeaderOptions options)
     {
-        ArgumentNullException.ThrowIfNull(acceptor);
-        ArgumentNullException.ThrowIfNull(transport);
-        ArgumentNullException.ThrowIfNull(options);
         _acceptor = acceptor;
         _replica = acceptor.Replica;
         _transport = transport;
@@ -222,7 +219,6 @@ public sealed partial class RangeLeader
     /// <inheritdoc/>
     public ValueTask<ClaimResult> ClaimAsync(RangeClaim request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         return Claims.AnswerAsync(request);
     }
 

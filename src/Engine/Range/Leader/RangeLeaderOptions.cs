@@ -20,7 +20,7 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="Schedule">Runs the flush loop on a thread that may block.</param>
 /// <param name="Time">The monotonic clock.</param>
 /// <param name="Recovery">Resolves transactions that stay prepared for too long.</param>
-public sealed record RangeLeaderOptions(
+internal sealed record RangeLeaderOptions(
     RangeDescriptor Descriptor,
     KeyspacePartitioning Partitioning,
     string Node,

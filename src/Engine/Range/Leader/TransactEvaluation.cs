@@ -110,7 +110,6 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
         WriteRules.Existed(transaction, index => state.Exists(transaction.Writes[index].Write.Key));
 
     /// <summary>Returns the writes, with the new values for increments and the expiries that are kept.</summary>
-    /// <param name="transaction">The transaction.</param>
     /// <param name="state">The state that the transaction finds.</param>
     /// <param name="writes">The writes in the order of the request.</param>
     /// <param name="increments">The new value for each increment; null for other writes.</param>

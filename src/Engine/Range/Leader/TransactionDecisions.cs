@@ -21,7 +21,7 @@ namespace GrainDb.Engine.Ranges;
 /// </para>
 /// Public members may be called on any thread, without the replica's gate. All others require it.
 /// </summary>
-public sealed class TransactionDecisions
+internal sealed class TransactionDecisions
 {
     /// <summary>How long the deletion of a keyspace waits for the last commits to be confirmed.</summary>
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(3);
@@ -83,7 +83,6 @@ public sealed class TransactionDecisions
     /// <summary>See <see cref="IKeyRange.ResolveAsync"/>.</summary>
     public ValueTask<Failure?> ResolveAsync(Resolution[] resolutions)
     {
-        ArgumentNullException.ThrowIfNull(resolutions);
         if (resolutions.Length > ResolveCodec.MaxDecisions)
             return new(
                 RangeFailures.Invalid(
@@ -105,7 +104,6 @@ public sealed class TransactionDecisions
     /// <summary>See <see cref="IKeyRange.DecideAsync"/>.</summary>
     public ValueTask<RangeDecision> DecideAsync(RangeDecide request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         return _leadership.RunAsync(_ => Decide(request));
     }
 
@@ -156,7 +154,6 @@ public sealed class TransactionDecisions
     /// Returns the outcome of a transaction, if this range committed it or was told the decision, or if it certainly
     /// will never commit it.
     /// </summary>
-    /// <param name="transaction">The transaction.</param>
     /// <param name="outcome">
     /// The commit timestamp; zero if the transaction aborted; null if this range has not committed it and never will.
     /// </param>

@@ -68,7 +68,6 @@ internal sealed class TransactionParticipant(
     /// <summary>See <see cref="IKeyRange.PrepareAsync"/>.</summary>
     public ValueTask<PrepareResult> PrepareAsync(RangePrepare request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         lock (_replica.Gate)
         {
             leadership.Requests.Count(KeyOf(request.Work));
@@ -86,7 +85,6 @@ internal sealed class TransactionParticipant(
     /// <summary>See <see cref="IKeyRange.CommitAsync"/>.</summary>
     public ValueTask<RangeCommitResult> CommitAsync(RangeCommit request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         lock (_replica.Gate)
         {
             leadership.Requests.Count(KeyOf(request.Work));
@@ -105,7 +103,6 @@ internal sealed class TransactionParticipant(
     /// </summary>
     public ValueTask<TransactResult> TransactAsync(RangeTransact request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         lock (_replica.Gate)
         {
             leadership.Requests.Count(

@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Ranges;
 /// <see cref="WaitAfterLeaderChange"/>. So a new leader removes nothing for that time, and then knows all of them.
 /// <para>Public members may be called on any thread, without the replica's gate.</para>
 /// </summary>
-public sealed class VersionRetention
+internal sealed class VersionRetention
 {
     /// <summary>
     /// On a full disk, thresholds are this part of its age apart, so that they do not use its reserve up.

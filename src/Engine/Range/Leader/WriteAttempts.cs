@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="HasKey">
 /// Whether the write has an idempotency key. The range knows it by that too, but only if it took effect.
 /// </param>
-public readonly record struct WriteAttempts(WriteId Id, bool HasKey)
+internal readonly record struct WriteAttempts(WriteId Id, bool HasKey)
 {
     /// <summary>
     /// The failure of the first attempt with an unknown outcome; null if there was none. It is the answer if the time
@@ -32,7 +32,6 @@ public readonly record struct WriteAttempts(WriteId Id, bool HasKey)
     /// <returns>The answer for the caller; null if the write must be sent again.</returns>
     public WriteResult? Settle(WriteResult result, out WriteAttempts next)
     {
-        ArgumentNullException.ThrowIfNull(result);
         next = this;
         if (result.Failure is not { Outcome: not Outcome.Applied } failure)
             return result;

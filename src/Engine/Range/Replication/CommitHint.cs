@@ -10,4 +10,4 @@ namespace GrainDb.Engine.Replication;
 /// <param name="Lsn">The records up to here are committed.</param>
 /// <param name="Epoch">The epoch of that record.</param>
 /// <param name="Closed">No later record commits at or below it, except by resolving an intent.</param>
-public readonly record struct CommitHint(Lsn Lsn, Epoch Epoch, Timestamp Closed);
+internal readonly record struct CommitHint(Lsn Lsn, Epoch Epoch, Timestamp Closed);

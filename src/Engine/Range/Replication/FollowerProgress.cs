@@ -1,7 +1,7 @@
 namespace GrainDb.Engine.Replication;
 
 /// <summary>How well a replica keeps up, as its leader sees it.</summary>
-public enum FollowerProgress
+internal enum FollowerProgress
 {
     /// <summary>It answers, and has what was committed a moment ago.</summary>
     Current,

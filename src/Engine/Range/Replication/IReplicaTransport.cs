@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Replication;
 /// How a leader or candidate reaches the other replicas. Null means that no answer came in time: the request may have
 /// been carried out. Requests may be lost, repeated and overtake each other. Implementations do not throw.
 /// </summary>
-public interface IReplicaTransport
+internal interface IReplicaTransport
 {
     /// <summary>Asks for a promise.</summary>
     Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request);

@@ -31,7 +31,7 @@ internal interface IReplicatedLogObserver
 }
 
 /// <summary>Leadership ended because the range follows another leader.</summary>
-public sealed class DeposedException(string message) : Exception(message)
+internal sealed class DeposedException(string message) : Exception(message)
 {
     /// <summary>Whether somebody else was elected. Otherwise the leader has only stopped.</summary>
     public bool HasSuccessor { get; init; } = true;

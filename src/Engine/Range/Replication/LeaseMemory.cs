@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Replication;
 /// <param name="processStarted">
 /// When the process began to answer for replicas, as a timestamp of <paramref name="time"/>.
 /// </param>
-public sealed class LeaseMemory(TimeProvider time, long processStarted)
+internal sealed class LeaseMemory(TimeProvider time, long processStarted)
 {
     private long _until;
     private long _lastHeard = time.GetTimestamp();

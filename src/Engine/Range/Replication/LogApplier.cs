@@ -16,7 +16,7 @@ namespace GrainDb.Engine.Replication;
 /// Public members may be called on any thread. The others say whether they need the acceptor's lock
 /// (<see cref="ReplicaAcceptor"/>), its gate, or both.
 /// </summary>
-public sealed class LogApplier
+internal sealed class LogApplier
 {
     /// <summary>Records applied under one hold of the gate.</summary>
     private const int SliceRecords = 256;

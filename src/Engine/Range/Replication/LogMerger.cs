@@ -23,7 +23,6 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
     /// Makes the log equal to the sender's from <paramref name="prev"/>, where both agree, to the end of its records.
     /// </summary>
     /// <param name="prev">The record before them.</param>
-    /// <param name="records">The records.</param>
     /// <param name="committed">The last record that the sender knows to be committed, if it tells.</param>
     /// <returns>The last record that was sent.</returns>
     /// <exception cref="DiskFullException">Nothing was appended; records that differed may be cut off.</exception>

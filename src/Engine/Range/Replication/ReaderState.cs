@@ -1,7 +1,7 @@
 namespace GrainDb.Engine.Replication;
 
 /// <summary>What a leader knows of one of its readers.</summary>
-public enum ReaderState
+internal enum ReaderState
 {
     /// <summary>It does not answer, or still copies what was logged before this leader knew it.</summary>
     Behind,

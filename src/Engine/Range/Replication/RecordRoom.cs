@@ -10,7 +10,6 @@ internal static class RecordRoom
     private const int PrecedingBytes = 4096;
 
     /// <summary>For a leader's batch. Nobody has it yet, so it can still be refused.</summary>
-    /// <param name="batch">The batch.</param>
     /// <param name="mayUseReserve">Whether each of its records was proposed with that permission.</param>
     public static LogRoom OfOwn(WalBatch batch, bool mayUseReserve) =>
         Of(batch.Bytes, mayHaveOthers: false) ?? (mayUseReserve ? LogRoom.Awaited : LogRoom.Unreserved);

@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>Appending what a leader sends, and what the leader on this node writes.</summary>
-public sealed partial class ReplicaAcceptor
+internal sealed partial class ReplicaAcceptor
 {
     // Names the last recovery since the process began, so that a late message about an earlier one does not end it.
     private Guid _recovery = Guid.Empty;
@@ -25,7 +25,6 @@ public sealed partial class ReplicaAcceptor
     /// </exception>
     public AppendAnswer Append(AppendRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         IContender? deposed;
         AppendAnswer answer;
         lock (_logLock)
@@ -44,7 +43,6 @@ public sealed partial class ReplicaAcceptor
     /// </exception>
     public AppendAnswer? TryAppend(AppendRequest request, TimeSpan timeout)
     {
-        ArgumentNullException.ThrowIfNull(request);
         if (!TryEnter(timeout))
             return null;
         IContender? deposed;
@@ -169,7 +167,6 @@ public sealed partial class ReplicaAcceptor
     /// <summary>Reads records for a candidate, as long as the replica's promise is for that one.</summary>
     public FetchAnswer Fetch(FetchRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);

@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Replication;
 /// replicas begin with the same state, at the position, epoch and timestamp of the split. Before that, none of them
 /// votes. So whoever is elected has everything from before the split.
 /// </summary>
-public sealed partial class ReplicaAcceptor
+internal sealed partial class ReplicaAcceptor
 {
     private bool _filling;
 
@@ -45,8 +45,6 @@ public sealed partial class ReplicaAcceptor
     /// <exception cref="WalBrokenException">The replica is broken.</exception>
     public bool TryFill(RangeReplica old, RangeSplit split, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(old);
-        ArgumentNullException.ThrowIfNull(split);
         return TryFill(
             split.Lsn,
             split.Epoch,

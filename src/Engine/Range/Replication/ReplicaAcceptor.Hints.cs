@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Replication;
 /// Carrying the commit position and the closed timestamp over a restart. See docs/protocols/readers.md for why that is
 /// safe.
 /// </summary>
-public sealed partial class ReplicaAcceptor
+internal sealed partial class ReplicaAcceptor
 {
     /// <summary>Returns what the replica has applied and closed now. May read the log.</summary>
     /// <param name="earlier">The last hint of this replica; null for none.</param>

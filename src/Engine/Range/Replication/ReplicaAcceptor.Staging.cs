@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>The two halves of an append in a turn of the node. The replica stays locked between them.</summary>
-public sealed partial class ReplicaAcceptor
+internal sealed partial class ReplicaAcceptor
 {
     /// <summary>
     /// Stages an append that only continues the log, for the leader that the replica follows already.

@@ -26,7 +26,7 @@ namespace GrainDb.Engine.Replication;
 /// <see cref="LogApplier"/>. Source: Raft (Ongaro, 2014) with a leader suggested from outside, and leases as in its
 /// section 6.4.1.
 /// </summary>
-public sealed partial class ReplicaAcceptor : IDisposable
+internal sealed partial class ReplicaAcceptor : IDisposable
 {
     /// <summary>How long a backlog lets others take the lock first.</summary>
     private static readonly TimeSpan MaxYield = TimeSpan.FromMilliseconds(2);
@@ -60,10 +60,6 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <param name="leases">What this replica has granted since the process began.</param>
     public ReplicaAcceptor(RangeReplica replica, ReplicationOptions options, TimeProvider time, LeaseMemory leases)
     {
-        ArgumentNullException.ThrowIfNull(replica);
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(time);
-        ArgumentNullException.ThrowIfNull(leases);
         Replica = replica;
         _leases = leases;
         _options = options;
@@ -169,7 +165,6 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <exception cref="WalBrokenException">The promise cannot be written: the replica is broken.</exception>
     public PromiseAnswer Promise(PromiseRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         IContender? deposed;
         PromiseAnswer answer;
         lock (_logLock)
@@ -195,7 +190,6 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// </summary>
     public void Release(ReleaseNotice notice)
     {
-        ArgumentNullException.ThrowIfNull(notice);
         lock (_logLock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
@@ -263,7 +257,6 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <exception cref="WalBrokenException">The log failed: the replica is broken.</exception>
     public SnapshotAnswer ReceiveSnapshot(SnapshotChunk chunk)
     {
-        ArgumentNullException.ThrowIfNull(chunk);
         IContender? deposed;
         SnapshotAnswer answer;
         lock (_logLock)

@@ -1,7 +1,7 @@
 namespace GrainDb.Engine.Replication;
 
 /// <summary>Times and bounds of replication; the same on every node of a cluster.</summary>
-public sealed record ReplicationOptions
+internal sealed record ReplicationOptions
 {
     /// <summary>The defaults.</summary>
     public static readonly ReplicationOptions Default = new();

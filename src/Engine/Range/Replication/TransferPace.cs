@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Replication;
 /// it rises again. Thread-safe.
 /// </summary>
 /// <param name="time">The monotonic clock.</param>
-public sealed class TransferPace(TimeProvider time)
+internal sealed class TransferPace(TimeProvider time)
 {
     /// <summary>The lowest part of the full rate, so that every transfer ends.</summary>
     public const double Slowest = 1.0 / 16;

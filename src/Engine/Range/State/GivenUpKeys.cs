@@ -8,5 +8,4 @@ namespace GrainDb.Engine.State;
 /// checkpoint. So after a crash it applies the record again.
 /// </summary>
 /// <param name="At">The timestamp of the record.</param>
-/// <param name="Gaps">The gaps.</param>
 internal sealed record GivenUpKeys(Timestamp At, KeyGap[] Gaps);

@@ -13,7 +13,7 @@ namespace GrainDb.Engine.State;
 /// The generation of the range's descriptor that names this end. Requests with a lower one are refused.
 /// </param>
 /// <param name="End">The first routing key that does not belong to the range any more.</param>
-public sealed record RangeBound(long Generation, ReadOnlyMemory<byte> End)
+internal sealed record RangeBound(long Generation, ReadOnlyMemory<byte> End)
 {
     private const byte BlockVersion = 130;
 

@@ -1,10 +1,10 @@
 using System.Diagnostics;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 
 namespace GrainDb.Engine.State;
 
 /// <summary>What the replica counts and reserves at its node's <see cref="MemoryGuard"/>.</summary>
-public sealed partial class RangeReplica
+internal sealed partial class RangeReplica
 {
     // Guarded by the gate.
     private readonly MemoryAccount _account;

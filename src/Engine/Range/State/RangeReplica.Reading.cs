@@ -8,7 +8,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.State;
 
 /// <summary>Reads the replica's versions where that may need the disk.</summary>
-public sealed partial class RangeReplica
+internal sealed partial class RangeReplica
 {
     /// <summary>Walks over the versions on this thread, which blocks. Call it without the gate.</summary>
     /// <param name="walk">Also gets the GC threshold.</param>

@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.State;
 
 /// <summary>Moves the replica's versions to runs, and replaces runs that are damaged.</summary>
-public sealed partial class RangeReplica : IRunOwner
+internal sealed partial class RangeReplica : IRunOwner
 {
     /// <summary>A repair that has stalled does not keep the log from shrinking beyond this size.</summary>
     private const long MaxLogBytesOfRepair = 1L << 30;

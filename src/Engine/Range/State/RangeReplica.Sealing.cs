@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.State;
 
 /// <summary>Whether a replica has anything that the range after it would need, if that took its interval.</summary>
-public sealed partial class RangeReplica
+internal sealed partial class RangeReplica
 {
     /// <summary>Null unless the replica has applied a seal. It takes no gate: a seal never changes.</summary>
     internal RangeSeal? Seal => _state.Seal;

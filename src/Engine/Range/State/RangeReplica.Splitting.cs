@@ -11,7 +11,7 @@ namespace GrainDb.Engine.State;
 /// checkpoint, at least until the new range is led. So until then, every replica that has the record can fill its
 /// neighbour of the new range, also after a crash, because it applies the record again.
 /// </summary>
-public sealed partial class RangeReplica
+internal sealed partial class RangeReplica
 {
     private const int RemovedPerSlice = 16_384;
 
@@ -68,7 +68,6 @@ public sealed partial class RangeReplica
     /// </returns>
     public bool TryFinish(RangeSplit split)
     {
-        ArgumentNullException.ThrowIfNull(split);
         if (Interlocked.Exchange(ref _checkpointing, 1) != 0)
         {
             _pace?.Hurry();

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
@@ -28,7 +28,7 @@ namespace GrainDb.Engine.State;
 /// </para>
 /// <see cref="Gate"/> guards all mutable state. It is held only briefly, and never across an await.
 /// </summary>
-public sealed partial class RangeReplica : ILoggedReplica, IDisposable
+internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
 {
     // Shared by all replicas that have dropped their state, so that dropping needs no memory.
     private static readonly RangeState Dropped = new(RangeCapacity.Default) { IsTorn = true };
@@ -142,8 +142,6 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// <exception cref="WalIOException">A file cannot be read or written.</exception>
     public static RangeReplica OpenUnloaded(RangeReplicaOptions options, IWalFileSystem files, HybridLogicalClock clock)
     {
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(clock);
         var log = WriteAheadLog.OpenInTurns(
             options.Wal,
             files,

@@ -13,7 +13,7 @@ namespace GrainDb.Engine.State;
 /// <param name="GcThreshold">The oldest readable timestamp.</param>
 /// <param name="Status">The state of the log.</param>
 /// <param name="StatusDetail">What is wrong with the log; null if nothing is.</param>
-public readonly record struct RangeReplicaFigures(
+internal readonly record struct RangeReplicaFigures(
     Lsn LastLsn,
     long Keys,
     long Versions,

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
@@ -9,7 +9,6 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.State;
 
 /// <summary>The identity and the settings of one replica.</summary>
-/// <param name="Range">Its range.</param>
 /// <param name="Incarnation">The replica's random identity. It is never reused.</param>
 /// <param name="Directory">The replica's own directory.</param>
 /// <param name="Wal">The settings of the log.</param>
@@ -17,7 +16,7 @@ namespace GrainDb.Engine.State;
 /// <param name="InitialConfiguration">
 /// The voters until the log names others; unknown for a replica that was added to a range later.
 /// </param>
-public sealed record RangeReplicaOptions(
+internal sealed record RangeReplicaOptions(
     RangeId Range,
     Guid Incarnation,
     string Directory,

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.State;
 /// filled. Nothing is collected meanwhile: the new range's records may be below the thresholds that the old one reaches
 /// later.
 /// </summary>
-public sealed class RangeSplit
+internal sealed class RangeSplit
 {
     internal RangeSplit(
         in WalRecord record,

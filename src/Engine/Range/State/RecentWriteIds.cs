@@ -70,7 +70,6 @@ internal sealed class RecentWriteIds(int maxCount)
         _queue.Dequeue();
     }
 
-    /// <param name="Write">The write.</param>
     /// <param name="Latest">The latest id of this write and all earlier ones.</param>
     private readonly record struct Entry(LoggedWrite Write, Timestamp Latest);
 }

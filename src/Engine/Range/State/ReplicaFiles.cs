@@ -7,7 +7,7 @@ namespace GrainDb.Engine.State;
 /// <summary>
 /// Reads the promise in the files of a closed replica, and puts damaged files aside. See docs/protocols/replication.md.
 /// </summary>
-public static class ReplicaFiles
+internal static class ReplicaFiles
 {
     /// <summary>The state before the first leader. Any epoch may be promised.</summary>
     internal static readonly HardState NoPromise = new(Epoch.Zero, "", Guid.Empty, (byte)ReplicaState.Member, default);
@@ -33,7 +33,6 @@ public static class ReplicaFiles
     /// <exception cref="WalIOException">A file cannot be read or written.</exception>
     public static bool TryDiscardDamaged(RangeReplicaOptions options, IWalFileSystem files)
     {
-        ArgumentNullException.ThrowIfNull(options);
         if (!files.DirectoryExists(options.Directory))
             return false;
         try
@@ -60,7 +59,6 @@ public static class ReplicaFiles
     /// <exception cref="WalIOException">A file cannot be read.</exception>
     public static Epoch ReadPromisedEpoch(RangeReplicaOptions options, IWalFileSystem files)
     {
-        ArgumentNullException.ThrowIfNull(options);
         return (
             HardStateFile.Peek(files, options.Directory, options.Range, options.Incarnation) ?? NoPromise
         ).PromisedEpoch;

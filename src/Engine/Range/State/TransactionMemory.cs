@@ -6,7 +6,7 @@ namespace GrainDb.Engine.State;
 /// How much ranges remember about transactions, and for how long. Times are compared with record timestamps, so that
 /// all replicas forget at the same record.
 /// </summary>
-public static class TransactionMemory
+internal static class TransactionMemory
 {
     /// <summary>The most prepared transactions of a range.</summary>
     public const int MaxPreparedPerRange = 10_000;

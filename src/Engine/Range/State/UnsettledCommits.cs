@@ -42,7 +42,6 @@ internal sealed class UnsettledCommits
 }
 
 /// <summary>A commit that is not settled yet.</summary>
-/// <param name="Transaction">The transaction.</param>
 /// <param name="Commit">Its commit timestamp.</param>
 /// <param name="Others">The other participants.</param>
 internal sealed record UnsettledCommit(TransactionId Transaction, Timestamp Commit, RangeId[] Others);

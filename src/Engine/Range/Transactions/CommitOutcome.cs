@@ -7,9 +7,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>A transaction's work in one range, at its commit.</summary>
-/// <param name="Range">The range.</param>
 /// <param name="Keyspace">The range's keyspace.</param>
-/// <param name="Work">The work.</param>
 internal sealed record CommitParticipant(RangeId Range, KeyspaceDescriptor Keyspace, TransactionWork Work);
 
 /// <summary>The known outcome of a commit.</summary>

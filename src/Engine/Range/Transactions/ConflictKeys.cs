@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Transactions;
 /// Converts the keys in failures. Ranges name routing keys without a keyspace, but clients know keyspaces and their own
 /// keys.
 /// </summary>
-public static class ConflictKeys
+internal static class ConflictKeys
 {
     /// <summary>The most keys in one failure.</summary>
     private const int MaxNamed = 100;
@@ -16,8 +16,6 @@ public static class ConflictKeys
     /// <summary>Returns the failure with the client's keys.</summary>
     public static Failure ToUser(Failure failure, KeyspaceDescriptor keyspace)
     {
-        ArgumentNullException.ThrowIfNull(failure);
-        ArgumentNullException.ThrowIfNull(keyspace);
         return failure.Keys.Count == 0
             ? failure
             : failure with

@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>The context that all coordinators of a node share.</summary>
-public sealed record CoordinatorContext
+internal sealed record CoordinatorContext
 {
     /// <summary>The ranges.</summary>
     public required ITransactionRanges Ranges { get; init; }

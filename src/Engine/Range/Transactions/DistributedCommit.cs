@@ -51,7 +51,6 @@ internal sealed class DistributedCommit
     private Timestamp _expiry;
 
     /// <param name="context">The node's context.</param>
-    /// <param name="transaction">The transaction.</param>
     /// <param name="participants">The participants. At least one of them writes.</param>
     /// <param name="findings">Gets what the ranges beside the anchor evaluate; null if they evaluate nothing.</param>
     /// <param name="anchor">One of the participants; null for <see cref="UsualAnchor"/>.</param>

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>A keyspace and its ranges at one moment.</summary>
-public interface IKeyspaceRoutes
+internal interface IKeyspaceRoutes
 {
     /// <summary>The keyspace. Its name, family and partitioning never change.</summary>
     KeyspaceDescriptor Keyspace { get; }

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>Sends decisions to participants.</summary>
-public interface IResolutions
+internal interface IResolutions
 {
     /// <summary>Sends a decision to every participant, and repeats it until each has it durably.</summary>
     /// <returns>

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Transactions;
 /// again within its time if certainly nothing was proposed. Expected failures are results, including timeouts: a read
 /// is then not applied, and any other request that was sent has an unknown outcome. Failures name routing keys.
 /// </summary>
-public interface ITransactionRanges
+internal interface ITransactionRanges
 {
     /// <summary>
     /// Finds a keyspace. If this node does not know it, its view is refreshed first. Null if it does not exist.

@@ -10,14 +10,13 @@ namespace GrainDb.Engine.Transactions;
 /// request waits. It repeats this until they are resolved. It also hands over its own commits for several ranges if no
 /// coordinator has reported that all ranges have them.
 /// </summary>
-public interface ITransactionRecovery
+internal interface ITransactionRecovery
 {
     /// <summary>
     /// Begins the recovery of a transaction. Fast, non-blocking and idempotent; never throws. Called without a lock, on
     /// the thread of a tick. If the transaction is undecided and not old enough to be aborted, this does nothing,
     /// because the leader will call again.
     /// </summary>
-    /// <param name="transaction">The transaction.</param>
     /// <param name="participants">All ranges of the transaction, with the anchor first.</param>
     /// <param name="deadline">The transaction cannot be decided at a higher timestamp.</param>
     /// <param name="prepared">
@@ -38,7 +37,6 @@ public interface ITransactionRecovery
     /// Asks the anchor of a prepared transaction for its decision, and sends a decision to the participants. Aborts
     /// nothing. Called without a lock; never throws.
     /// </summary>
-    /// <param name="transaction">The transaction.</param>
     /// <param name="participants">All ranges of the transaction, with the anchor first.</param>
     /// <param name="deadline">The transaction cannot be decided at a higher timestamp.</param>
     /// <returns>True if the anchor has no decision; false if it has one or does not answer.</returns>
@@ -53,7 +51,7 @@ public interface ITransactionRecovery
 }
 
 /// <summary>Does nothing. For ranges without transactions.</summary>
-public sealed class NoTransactionRecovery : ITransactionRecovery
+internal sealed class NoTransactionRecovery : ITransactionRecovery
 {
     /// <summary>The only instance.</summary>
     public static readonly NoTransactionRecovery Instance = new();

@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Transactions;
 /// answer is then used for both. A repetition gets its original answer instead of any refusal
 /// (<see cref="IdempotencyLookup"/>).
 /// </summary>
-public sealed class OneRequestTransaction
+internal sealed class OneRequestTransaction
 {
     /// <summary>
     /// A request that only reads makes so many attempts with a snapshot that may move, if settling one would take a
@@ -35,8 +35,6 @@ public sealed class OneRequestTransaction
     /// <param name="request">A valid request (<see cref="Validate(TransactRequest, CoordinatorContext)"/>).</param>
     public OneRequestTransaction(CoordinatorContext context, TransactRequest request)
     {
-        ArgumentNullException.ThrowIfNull(context);
-        ArgumentNullException.ThrowIfNull(request);
         _context = context;
         _request = request;
     }
@@ -60,8 +58,6 @@ public sealed class OneRequestTransaction
     /// <summary>Returns why the request is invalid; null if it is valid.</summary>
     public static Failure? Validate(TransactRequest request, CoordinatorContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(context);
         if (!request.AsOf.IsZero && request.Writes.Count > 0)
             return Invalid("a transaction with a snapshot in the past cannot write");
         const int Most = TransactionLimits.MaxChecksOrReads;

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Transactions;
 /// at or above its timestamp. If a node does not answer, or its clock is off, the maximum offset is added to this
 /// node's clock, and the reader waits until that time.
 /// </summary>
-public static class PresentSnapshot
+internal static class PresentSnapshot
 {
     /// <summary>
     /// How long to wait for a clock that is ahead by more than the maximum offset. Nodes compare their clocks every
@@ -29,8 +29,6 @@ public static class PresentSnapshot
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(context);
-        ArgumentNullException.ThrowIfNull(options);
         return options.ReadOnly && options.AsOf.IsZero
             ? options with
             {
@@ -48,7 +46,6 @@ public static class PresentSnapshot
     /// <exception cref="GrainDbException">This node's clocks may freeze, and it cannot confirm its time.</exception>
     public static async Task<Timestamp> SettleAsync(CoordinatorContext context, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(context);
         var (snapshot, failure) = await TrySettleAsync(context, context.Clock.Now(), cancellationToken);
         return failure is null ? snapshot : throw new GrainDbException(failure);
     }

@@ -11,7 +11,6 @@ internal sealed class RangeReads
     public List<RoutingInterval> Intervals { get; } = [];
 
     /// <summary>Divides the reads of a keyspace by range. Intervals are divided at the ranges' borders.</summary>
-    /// <param name="reads">The reads.</param>
     /// <param name="routes">The present ranges of the keyspace.</param>
     /// <param name="least">Only reads with this purpose or a later one. Intervals are read for their values.</param>
     public static Dictionary<RangeId, RangeReads> Split(

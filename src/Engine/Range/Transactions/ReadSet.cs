@@ -27,7 +27,6 @@ internal sealed class ReadSet
     /// <summary>The reads by keyspace.</summary>
     public IEnumerable<KeyValuePair<string, KeyspaceReads>> Keyspaces => _keyspaces;
 
-    /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The routing key that was read.</param>
     /// <param name="purpose">Why it was read.</param>
     public void Add(string keyspace, ReadOnlyMemory<byte> key, ReadPurpose purpose)
@@ -41,7 +40,6 @@ internal sealed class ReadSet
             reads.Keys[key] = purpose;
     }
 
-    /// <param name="keyspace">The keyspace.</param>
     /// <param name="interval">The routing keys that were scanned.</param>
     public void Add(string keyspace, RoutingInterval interval)
     {

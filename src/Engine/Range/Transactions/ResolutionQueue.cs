@@ -18,7 +18,7 @@ namespace GrainDb.Engine.Transactions;
 /// </param>
 /// <param name="schedule">Runs work without blocking the caller.</param>
 /// <param name="time">Source of durations.</param>
-public sealed class ResolutionQueue(
+internal sealed class ResolutionQueue(
     Func<RangeId, Resolution[], ValueTask<Failure?>> send,
     Action<Action> schedule,
     TimeProvider time
@@ -64,7 +64,6 @@ public sealed class ResolutionQueue(
     /// <inheritdoc/>
     public async Task<bool> ResolveAsync(Resolution resolution, IReadOnlyList<RangeId> participants)
     {
-        ArgumentNullException.ThrowIfNull(participants);
         var confirmed = await Task.WhenAll(
             participants.Select(range => EnqueueAsync(new Destination(range, IsForSettled: false), resolution))
         );

@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Transactions;
 /// The transactions over several ranges that a node is committing. Recovery leaves their intents alone until they are
 /// old.
 /// </summary>
-public sealed class RunningCommits
+internal sealed class RunningCommits
 {
     private readonly ConcurrentDictionary<TransactionId, bool> _ids = new();
 

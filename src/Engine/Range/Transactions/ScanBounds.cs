@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Keyspaces;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>The routing keys that a scan has left to read.</summary>
-public static class ScanBounds
+internal static class ScanBounds
 {
     /// <summary>
     /// Returns the inclusive start and the exclusive end. The resume key comes from a client, so it can only narrow the
@@ -12,7 +12,6 @@ public static class ScanBounds
     /// </summary>
     public static (byte[] Start, byte[]? End) Of(ScanQuery query, KeyspacePartitioning partitioning)
     {
-        ArgumentNullException.ThrowIfNull(query);
         var hashed = partitioning == KeyspacePartitioning.Hash;
         var start = hashed ? [] : query.Start.ToArray();
         var end = hashed ? null : query.End?.ToArray();

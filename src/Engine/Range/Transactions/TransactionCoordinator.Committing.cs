@@ -10,7 +10,7 @@ using GrainDb.Shared;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>Commits a transaction.</summary>
-public sealed partial class TransactionCoordinator
+internal sealed partial class TransactionCoordinator
 {
     /// <summary>
     /// Commits the transaction. A repeated call returns the same answer; if that was unknown, it returns the outcome

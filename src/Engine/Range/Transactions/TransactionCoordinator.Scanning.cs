@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>Scans the snapshot of a transaction, range by range, together with the transaction's own writes.</summary>
-public sealed partial class TransactionCoordinator
+internal sealed partial class TransactionCoordinator
 {
     /// <summary>
     /// Returns a page of the snapshot, with the transaction's own writes. It may have fewer rows than the limit,
@@ -24,7 +24,6 @@ public sealed partial class TransactionCoordinator
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(query);
         var budget = _context.Budget(timeout);
         if (Use() is { } over)
             return ScanResult.Failed(over);

@@ -18,7 +18,7 @@ namespace GrainDb.Engine.Transactions;
 /// no effect. Thread-safe.
 /// </para>
 /// </summary>
-public sealed partial class TransactionCoordinator
+internal sealed partial class TransactionCoordinator
 {
     private readonly CoordinatorContext _context;
     private readonly TransactionOptions _options;
@@ -54,8 +54,6 @@ public sealed partial class TransactionCoordinator
         WriteRoom? room = null
     )
     {
-        ArgumentNullException.ThrowIfNull(context);
-        ArgumentNullException.ThrowIfNull(options);
         _context = context;
         _options = options;
         _writes = new WriteBuffer(room);
@@ -119,7 +117,6 @@ public sealed partial class TransactionCoordinator
     /// <summary>Returns why a transaction with these options is invalid; null if it is valid.</summary>
     public static Failure? CheckBegin(TransactionOptions options, Timestamp now)
     {
-        ArgumentNullException.ThrowIfNull(options);
         if (options.Isolation is { } level && !Enum.IsDefined(level))
             return Invalid($"unknown isolation {level}; use snapshot or serializable");
         if (options.Duration < TimeSpan.FromSeconds(1) || options.Duration > TransactionLimits.MaxDuration)
@@ -197,7 +194,6 @@ public sealed partial class TransactionCoordinator
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(write);
         var budget = _context.Budget(timeout);
         if (!isOfCommit && Use() is { } over)
             return over;
@@ -245,7 +241,6 @@ public sealed partial class TransactionCoordinator
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(delete);
         var budget = _context.Budget(timeout);
         var read = await ReadAsync(keyspace, delete.Key, ReadPurpose.Write, timeout, cancellationToken);
         var failure = read.Failure ?? await WriteAsync(keyspace, delete, budget.Left, cancellationToken);

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Transactions;
 /// transaction's id, and is the same for short and long transactions. So every node can compute how long a decision is
 /// possible and how long it is remembered.
 /// </summary>
-public static class TransactionDeadline
+internal static class TransactionDeadline
 {
     /// <summary>The time from the beginning to the deadline.</summary>
     public static readonly TimeSpan Span =

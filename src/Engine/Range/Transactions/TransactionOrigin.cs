@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Transactions;
 /// to other regions draw ids without the mark. In the id of an interactive transaction, the third and fourth byte
 /// name its node.
 /// </summary>
-public static class TransactionOrigin
+internal static class TransactionOrigin
 {
     private const ulong Mark = 0xe7;
     private const ulong NodeBits = 0xffffUL << 32;

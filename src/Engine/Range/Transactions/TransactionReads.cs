@@ -30,7 +30,6 @@ internal sealed class TransactionReads
     private Failure? _lost;
 
     /// <param name="context">The node's context.</param>
-    /// <param name="transaction">The transaction.</param>
     /// <param name="readTimestamp">The snapshot.</param>
     /// <param name="isNamed">
     /// Whether the client chose the snapshot. Then no version is uncertain, and the snapshot never moves.

@@ -16,7 +16,7 @@ namespace GrainDb.Engine.Transactions;
 /// decision. After a crash the intent still exists, and another node finds it again.
 /// </para>
 /// </summary>
-public sealed class TransactionRecovery
+internal sealed class TransactionRecovery
 {
     private readonly ITransactionRanges _ranges;
     private readonly IResolutions _resolutions;
@@ -25,16 +25,12 @@ public sealed class TransactionRecovery
     /// <summary>Creates the recovery of one node.</summary>
     public TransactionRecovery(ITransactionRanges ranges, IResolutions resolutions, HybridLogicalClock clock)
     {
-        ArgumentNullException.ThrowIfNull(ranges);
-        ArgumentNullException.ThrowIfNull(resolutions);
-        ArgumentNullException.ThrowIfNull(clock);
         _ranges = ranges;
         _resolutions = resolutions;
         _clock = clock;
     }
 
     /// <summary>Finds or makes the decision, and sends it to the participants.</summary>
-    /// <param name="transaction">The transaction.</param>
     /// <param name="participants">All ranges of the transaction, with the anchor first.</param>
     /// <param name="deadline">The transaction's deadline.</param>
     /// <param name="prepared">The timestamp of the oldest intent that was found.</param>
@@ -48,7 +44,6 @@ public sealed class TransactionRecovery
         TimeSpan timeout
     )
     {
-        ArgumentNullException.ThrowIfNull(participants);
         var isOld = _clock.Now() >= prepared.Add(TransactionLimits.PrepareTimeout);
         var decision =
             isOld && CoordinatorFaults.RecoverWithoutAnchor
@@ -69,7 +64,6 @@ public sealed class TransactionRecovery
         TimeSpan timeout
     )
     {
-        ArgumentNullException.ThrowIfNull(participants);
         var request = new RangeDecide(transaction, deadline, Aborts: false, IsPrepared: true);
         var decision = await _ranges.DecideAsync(participants[0], request, timeout);
         return Spread(transaction, participants, decision) is null && decision.Failure is null;

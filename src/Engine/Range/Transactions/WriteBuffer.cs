@@ -31,7 +31,6 @@ internal sealed class WriteBuffer(WriteRoom? room = null)
     public KeyWrite? Find(string keyspace, ReadOnlyMemory<byte> key) =>
         _keyspaces.GetValueOrDefault(keyspace)?.GetValueOrDefault(key);
 
-    /// <param name="keyspace">The keyspace.</param>
     /// <param name="write">The write, with the routing key. Its value must not change any more.</param>
     /// <param name="isCommitting">Whether the write came with the commit.</param>
     /// <returns>Null if the write is accepted, otherwise the reason why not.</returns>
@@ -68,7 +67,6 @@ internal sealed class WriteBuffer(WriteRoom? room = null)
     }
 
     /// <summary>Adds the writes to a page that was read.</summary>
-    /// <param name="keyspace">The keyspace.</param>
     /// <param name="covered">The routing keys that the page covers.</param>
     /// <param name="rows">The page, in scan order.</param>
     /// <param name="reverse">Whether the scan is descending.</param>

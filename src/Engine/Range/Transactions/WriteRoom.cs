@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Transactions;
 /// alone always fits. Thread-safe.
 /// </summary>
 /// <param name="bytes">The limit.</param>
-public sealed class WriteRoom(long bytes)
+internal sealed class WriteRoom(long bytes)
 {
     private readonly Lock _gate = new();
     private long _taken;

@@ -37,7 +37,6 @@ internal static class WriteRules
         IsSystem(keyspace) ? KeyLimits.AbsoluteMaxValueBytes : ofClients;
 
     /// <summary>Whether a condition is true for a key.</summary>
-    /// <param name="condition">The condition.</param>
     /// <param name="exists">Whether the key has a value.</param>
     /// <param name="version">The version of that value; zero for a write that is not committed.</param>
     public static bool Holds(WriteCondition condition, bool exists, Timestamp version) =>
@@ -80,7 +79,6 @@ internal static class WriteRules
         new(Value: !write.IsPlain, Expiry: write.Write.KeepsExpiry, Existence: IsReportedDelete(request, write));
 
     /// <summary>What a write makes of the version that it replaces.</summary>
-    /// <param name="write">The write.</param>
     /// <param name="stored">That version, as far as <see cref="NeedOf"/> asks for it; null if there is none.</param>
     /// <param name="at">When it was read.</param>
     /// <returns>The plain write for the log and the sum of an increment, or why the write is impossible.</returns>
@@ -105,7 +103,6 @@ internal static class WriteRules
     }
 
     /// <summary>Returns <see cref="TransactResult.Existed"/>.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="exists">Whether the key of the delete with this index exists.</param>
     public static bool[] Existed(TransactRequest request, Func<int, bool> exists) =>
         request.ReportsExisted && request.Writes.Any(write => IsReportedDelete(request, write))

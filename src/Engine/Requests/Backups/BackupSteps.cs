@@ -1,5 +1,4 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Filters;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Backups;

@@ -1,7 +1,6 @@
 namespace GrainDb.Engine.Backups;
 
 /// <summary>The backup that a new one continues.</summary>
-/// <param name="Manifest">Its manifest.</param>
 /// <param name="Chain">It and those that it continues, the newest first.</param>
 internal sealed record ContinuedBackup(BackupManifest Manifest, IReadOnlyList<BackupEntry> Chain)
 {

@@ -12,7 +12,7 @@ namespace GrainDb.Engine.Changes;
 /// as all those of lower keys are known. For that the sources must be in the order of their keys. Not thread-safe.
 /// </para>
 /// </summary>
-public sealed class ChangeMerger
+internal sealed class ChangeMerger
 {
     private readonly Source[] _sources;
     private readonly Queue<(FeedPosition Position, int Source, RangeChange Change)> _ready = new();
@@ -56,7 +56,6 @@ public sealed class ChangeMerger
     /// <summary>Adds a source's answer to a request that began at or below its frontier.</summary>
     public void Add(int source, RangeChangesResult answer)
     {
-        ArgumentNullException.ThrowIfNull(answer);
         var to = _sources[source];
         foreach (var change in answer.Changes)
         {

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Leases;
 
 /// <summary>The leader of a range of leases, on the node of the reaper.</summary>
-public interface ILeaseLeader
+internal interface ILeaseLeader
 {
     /// <summary>Whether it could commit a renewal now.</summary>
     bool TakesRenewals { get; }

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Leases;
 /// The database as leases use it. All operations are linearizable, report failures as results, and may write the
 /// keyspaces of leases.
 /// </summary>
-public interface ILeaseRanges
+internal interface ILeaseRanges
 {
     /// <summary>The range of a key as far as this node knows; null if it knows no such keyspace.</summary>
     RangeId? RangeOf(string keyspace, ReadOnlyMemory<byte> key);

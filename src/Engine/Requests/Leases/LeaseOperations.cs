@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Leases;
 /// The life of a lease: alive → ended → removed. Any node may take any step, also again and beside another node. It
 /// keeps no state. Ids must be valid.
 /// </summary>
-public sealed class LeaseOperations(ILeaseRanges ranges)
+internal sealed class LeaseOperations(ILeaseRanges ranges)
 {
     private const int DeletesAtOnce = 100;
 
@@ -71,7 +71,6 @@ public sealed class LeaseOperations(ILeaseRanges ranges)
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(key);
         var renewing = RenewAsync(keyspace, id, budget, cancellationToken);
         var read = await ranges.ReadAsync(key.Keyspace, key.Key, budget, cancellationToken);
         return await renewing with

@@ -3,7 +3,6 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Leases;
 
 /// <summary>What the reaper wants done.</summary>
-/// <param name="Lease">The lease.</param>
 /// <param name="Renewal">
 /// The renewal that is overdue: end the lease if this is still the last one. Zero if it has ended, and only its keys
 /// are left.
@@ -56,7 +55,6 @@ internal sealed class LeaseReaper
     public bool HasLiving => _leases.Values.Any(known => !known.HasEnded);
 
     /// <summary>Notes a grant or a renewal. One that is known already changes nothing.</summary>
-    /// <param name="lease">The lease.</param>
     /// <param name="version">The version of the renewal.</param>
     /// <param name="now">The monotonic time.</param>
     /// <param name="age">What earlier reapers have counted of it.</param>

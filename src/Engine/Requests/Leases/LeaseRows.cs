@@ -20,7 +20,7 @@ namespace GrainDb.Engine.Leases;
 /// <param name="Name">
 /// The time to live as in the id, and a digest of the id. Operators see keys of ranges, and must not learn ids by that.
 /// </param>
-public readonly record struct LeaseRows(string Keyspace, string Name)
+internal readonly record struct LeaseRows(string Keyspace, string Name)
 {
     private const string AlivePrefix = "lease/alive/";
     private const string EndedPrefix = "lease/ended/";
@@ -47,7 +47,6 @@ public readonly record struct LeaseRows(string Keyspace, string Name)
     /// <summary>The rows of the lease with a valid id.</summary>
     public static LeaseRows Of(string keyspace, string id)
     {
-        ArgumentNullException.ThrowIfNull(id);
         var digest = SHA256.HashData(Encoding.ASCII.GetBytes(id));
         return new(
             keyspace,

@@ -1,5 +1,5 @@
 using GrainDb.Engine.Keys;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;

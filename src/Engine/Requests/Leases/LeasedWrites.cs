@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Leases;
 /// <param name="keyspaceOf">Returns the keyspace of leases for a valid id.</param>
 /// <param name="maxKeys">Most keys of a lease.</param>
 /// <param name="time">Measures waits.</param>
-public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keyspaceOf, int maxKeys, TimeProvider time)
+internal sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keyspaceOf, int maxKeys, TimeProvider time)
 {
     private readonly LeasePutQueue _puts = new(time);
 
@@ -43,7 +43,6 @@ public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keysp
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(request);
         var leases = request
             .Writes.Where(write => write.Lease is not null)
             .GroupBy(write => write.Lease!, StringComparer.Ordinal)
@@ -75,7 +74,6 @@ public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keysp
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(put);
         var write = new TransactWrite(keyspace, put with { Condition = default }, Increment: null) { Lease = id };
         var digest = DigestOf(id);
 

@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Leases;
 /// <summary>What one round of a <see cref="ReaperDriver"/> has seen done.</summary>
 /// <param name="Expired">Leases that it has ended.</param>
 /// <param name="Failure">Why a lease could not be ended, or its keys not deleted; null if nothing failed.</param>
-public readonly record struct ReaperRound(int Expired, Failure? Failure);
+internal readonly record struct ReaperRound(int Expired, Failure? Failure);
 
 /// <summary>
 /// Tells a <see cref="LeaseReaper"/> what its range commits, and carries out its decisions. It reads all leases once,
@@ -17,7 +17,7 @@ public readonly record struct ReaperRound(int Expired, Failure? Failure);
 /// <param name="leader">That range's leader. The driver ends with it.</param>
 /// <param name="ranges">The database.</param>
 /// <param name="time">Only its monotonic clock is used.</param>
-public sealed class ReaperDriver(string keyspace, ILeaseLeader leader, ILeaseRanges ranges, TimeProvider time)
+internal sealed class ReaperDriver(string keyspace, ILeaseLeader leader, ILeaseRanges ranges, TimeProvider time)
 {
     /// <summary>The time between two rounds. A lease ends up to twice this after it is overdue.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);

@@ -10,7 +10,6 @@ namespace GrainDb.Engine.Outcomes;
 /// <summary>Answers a <see cref="TransactionSearch"/> for the ranges that this node leads.</summary>
 internal sealed class LeaderMemories(ILeaderHost host)
 {
-    /// <param name="transaction">The transaction.</param>
     /// <param name="ranges">The ranges to ask; null for all.</param>
     /// <param name="fences">Whether a range that knows no outcome refuses the transaction from now on.</param>
     public Task<TransactionMemories> SearchAsync(TransactionId transaction, RangeId[]? ranges, bool fences)

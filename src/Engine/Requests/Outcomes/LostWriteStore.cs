@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Keys;

@@ -38,7 +38,6 @@ internal sealed class RecoveryReports(
     /// <summary>
     /// What one leader found: an intent, or a commit that it decided and that is not resolved in all ranges.
     /// </summary>
-    /// <param name="Transaction">The transaction.</param>
     /// <param name="Participants">Every range of it, the anchor first.</param>
     /// <param name="Deadline">Of one that is prepared.</param>
     /// <param name="Prepared">When it was prepared.</param>

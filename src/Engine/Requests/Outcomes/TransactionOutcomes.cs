@@ -157,7 +157,6 @@ internal sealed class TransactionOutcomes(
         return isOver ? T.Failed(Over(transaction)) : result;
     }
 
-    /// <param name="transaction">The transaction.</param>
     /// <param name="call">The call to its coordinator.</param>
     /// <param name="unanswered">
     /// The failure if the call fails. The coordinator may have run by then, or by an earlier attempt, even if this call

@@ -23,7 +23,6 @@ internal sealed record EffectDecision(
     /// <summary>Decides a call.</summary>
     /// <param name="keys">The keys of the step's effect records.</param>
     /// <param name="rows">The rows that were read.</param>
-    /// <param name="call">The call.</param>
     /// <param name="effect">The business effect of the step.</param>
     /// <exception cref="JsonException">An effect record cannot be read.</exception>
     public static EffectDecision Of(EffectKeys keys, KnownRows rows, SagaCall call, IEffect effect) =>

@@ -41,7 +41,6 @@ internal sealed class Participant(SystemTransactions transactions, TimeProvider 
 
     /// <summary>Carries out a call.</summary>
     /// <param name="keyspace">The service's keyspace.</param>
-    /// <param name="call">The call.</param>
     /// <param name="effect">The business effect of the step.</param>
     /// <param name="cancellationToken">Ends the waiting. A commit that has begun continues.</param>
     public Task<SagaCallResult> CallAsync(

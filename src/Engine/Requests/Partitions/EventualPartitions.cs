@@ -10,7 +10,6 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Partitions;
 
 /// <summary>A partition in one view of the catalog.</summary>
-/// <param name="Keyspace">Its keyspace.</param>
 /// <param name="Range">Its descriptor; the generation is the version of the configuration.</param>
 /// <param name="Configuration">Its replicas, and the nodes that may keep hints for it.</param>
 internal sealed record EventualPartition(

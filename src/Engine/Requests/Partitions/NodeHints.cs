@@ -1,6 +1,6 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;

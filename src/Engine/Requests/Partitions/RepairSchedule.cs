@@ -56,7 +56,6 @@ internal sealed class RepairSchedule
     /// <param name="open">The replica where it is in memory: an idle one has nothing new.</param>
     /// <param name="isAwaited">Whether a move waits for it. The pause after a failed comparison still holds.</param>
     /// <param name="options">How often.</param>
-    /// <param name="time">The time.</param>
     public bool TryBegin(EventualReplica? open, bool isAwaited, EventualOptions options, TimeProvider time)
     {
         lock (_gate)
@@ -83,7 +82,6 @@ internal sealed class RepairSchedule
     /// <param name="isDone">Whether the replica agrees with all others.</param>
     /// <param name="pause">Pause before the next attempt, unless somebody asks for one.</param>
     /// <param name="again">Whether to try again after the pause even if nothing changes.</param>
-    /// <param name="time">The time.</param>
     public void End(bool isDone, TimeSpan pause, bool again, TimeProvider time)
     {
         lock (_gate)

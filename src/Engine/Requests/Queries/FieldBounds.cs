@@ -23,10 +23,8 @@ internal sealed class FieldBounds(Field stored, bool isOfValues)
             Comparison comparison => OfComparison(comparison),
             Junction { IsAnd: true } all => OfAll(all.Parts),
             Junction { Parts: [_, ..] parts }
-                when Array.ConvertAll(parts, Of) is var found
-                    && Array.TrueForAll(found, each => each is not null) => EntryInterval.Unite(
-                found.SelectMany(each => each!)
-            ),
+                when Array.ConvertAll(parts, Of) is var found && Array.TrueForAll(found, each => each is not null) =>
+                EntryInterval.Unite(found.SelectMany(each => each!)),
             _ => null,
         };
 

@@ -28,9 +28,7 @@ internal sealed class IndexBuilder(
     /// <summary>Does at least one page, and returns the number of keys of each when it is committed.</summary>
     /// <param name="lag">It begins no further page once <c>done</c> is so old.</param>
     public IAsyncEnumerable<int> RunAsync(TimeSpan lag) =>
-        _row.NarrowFrom is null
-            ? FromRangesAsync(lag)
-            : FromValuesAsync();
+        _row.NarrowFrom is null ? FromRangesAsync(lag) : FromValuesAsync();
 
     /// <summary>The ranges compute the entries, and do so for the next page while this one is committed.</summary>
     private async IAsyncEnumerable<int> FromRangesAsync(TimeSpan lag)

@@ -27,7 +27,6 @@ internal sealed class IndexFeed
     private readonly IndexContext _context;
     private readonly RangeChanges _template;
 
-    /// <param name="index">The index.</param>
     /// <param name="context">Its node.</param>
     /// <param name="hold">The ranges keep the versions from here on, where a successor would begin.</param>
     public IndexFeed(CatalogIndex index, IndexContext context, Timestamp hold)

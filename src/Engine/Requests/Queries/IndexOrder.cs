@@ -39,7 +39,6 @@ internal sealed class IndexOrder
         && (query.MayMixDirections || query.Order[0].IsDescending == query.Order[^1].IsDescending);
 
     /// <summary>Null if the index does not have the order, or if that takes too many sources.</summary>
-    /// <param name="query">The query.</param>
     /// <param name="stored">The fields of the index.</param>
     /// <param name="equal">So many of them have single values.</param>
     /// <param name="heads">The beginnings of entries that those values give.</param>
@@ -92,10 +91,7 @@ internal sealed class IndexOrder
             .Select(
                 (field, place) =>
                     order[place].Field.ReadsLike(field)
-                    && (
-                        place == 0
-                        || !FieldBounds.DifferingGaps(field, order[place].Field).Any()
-                    )
+                    && (place == 0 || !FieldBounds.DifferingGaps(field, order[place].Field).Any())
             )
             .All(fits => fits);
 

@@ -275,7 +275,6 @@ internal sealed class ClusterTopology(
     }
 
     /// <param name="snapshot">What is.</param>
-    /// <param name="operation">The operation.</param>
     /// <param name="refused">Why ranges wait for room; null if the nodes were not asked.</param>
     private OperationView View(
         CatalogSnapshot snapshot,

@@ -5,7 +5,6 @@ namespace GrainDb.Engine.Filters;
 
 /// <summary>A field with tests that must all hold; with <c>[*]</c>, for one element.</summary>
 /// <param name="compared">The field.</param>
-/// <param name="tests">Its tests.</param>
 /// <param name="isOneEnough">Whether only one of them must hold. Only for searches, which narrow no index.</param>
 internal sealed class Comparison(Field compared, FieldTest[] tests, bool isOneEnough = false) : Condition([compared])
 {

@@ -25,7 +25,11 @@ internal sealed class RowSieve
 
     public RowSieve(ValueFilter filter)
     {
-        (_filter, _where, _digest) = (filter, new QueryParser(isStored: true).ReadCondition(filter.Where), Digest.Of(filter));
+        (_filter, _where, _digest) = (
+            filter,
+            new QueryParser(isStored: true).ReadCondition(filter.Where),
+            Digest.Of(filter)
+        );
         _walks = 1 + _where.Fields.Length + (_digest?.Walks ?? 0);
     }
 

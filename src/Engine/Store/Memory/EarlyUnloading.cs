@@ -1,4 +1,4 @@
-namespace GrainDb.Engine.Life;
+namespace GrainDb.Engine.Memory;
 
 /// <summary>
 /// Decides for one round which idle replicas leave memory early. Ask for the longest idle one first.
@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Life;
 /// if together they take enough memory to matter.
 /// </para>
 /// </summary>
-public sealed class EarlyUnloading
+internal sealed class EarlyUnloading
 {
     private const long MaxSmallBytes = 8 << 20;
 
@@ -23,7 +23,6 @@ public sealed class EarlyUnloading
     /// <param name="open">The replicas in memory.</param>
     public EarlyUnloading(MemoryGuard memory, IEnumerable<(TimeSpan Idle, long Bytes)> open)
     {
-        ArgumentNullException.ThrowIfNull(memory);
         _memory = memory;
         _missing = memory.TakeMissingBytes();
         _smallIdleBytes = open.Where(each => IsSmallAndIdle(each.Idle, each.Bytes)).Sum(each => each.Bytes);

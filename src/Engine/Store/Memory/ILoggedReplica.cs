@@ -1,12 +1,12 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Engine.Life;
+namespace GrainDb.Engine.Memory;
 
 /// <summary>
 /// A replica in memory that keeps its state in a log and checkpoints, whichever family it belongs to.
 /// </summary>
-public interface ILoggedReplica
+internal interface ILoggedReplica
 {
     /// <summary>Why its log takes nothing any more; null when it does.</summary>
     string? BrokenReason { get; }

@@ -1,9 +1,9 @@
-namespace GrainDb.Engine.Life;
+namespace GrainDb.Engine.Memory;
 
 /// <summary>What one replica counts at its node's <see cref="MemoryGuard"/>. The owner synchronizes.</summary>
 /// <param name="guard">The node's guard.</param>
 /// <param name="part">What the memory is used for.</param>
-public sealed class MemoryAccount(MemoryGuard guard, MemoryPart part)
+internal sealed class MemoryAccount(MemoryGuard guard, MemoryPart part)
 {
     private long _reserved;
     private bool _isClosed;

@@ -1,7 +1,7 @@
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 
-namespace GrainDb.Engine.Life;
+namespace GrainDb.Engine.Memory;
 
 /// <summary>
 /// Adds up the state that one node has in memory, and decides what the node refuses, so that it does not run out of
@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Life;
 /// </summary>
 /// <param name="node">The node's name, for messages.</param>
 /// <param name="budgetBytes">The bytes of state at which the node is full.</param>
-public sealed class MemoryGuard(string node, long budgetBytes)
+internal sealed class MemoryGuard(string node, long budgetBytes)
 {
     private const double TightShare = 0.7;
     private const double RelievedShare = 0.9;

@@ -1,7 +1,7 @@
-namespace GrainDb.Engine.Life;
+namespace GrainDb.Engine.Memory;
 
 /// <summary>What a node's memory budget is used for.</summary>
-public enum MemoryPart
+internal enum MemoryPart
 {
     /// <summary>Versions and transactions of strong ranges, and large records that wait for their commit.</summary>
     Ranges,

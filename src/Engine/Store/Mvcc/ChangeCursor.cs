@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Mvcc;
 /// </summary>
 /// <param name="Key">The routing key.</param>
 /// <param name="Timestamp">The timestamp of the version.</param>
-public readonly record struct ChangeCursor(byte[] Key, Timestamp Timestamp)
+internal readonly record struct ChangeCursor(byte[] Key, Timestamp Timestamp)
 {
     /// <summary>The position at the beginning of an interval of keys.</summary>
     public static ChangeCursor AtStart(byte[] start) => new(start, Timestamp.Max);

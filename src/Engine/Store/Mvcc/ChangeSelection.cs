@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Mvcc;
 /// it has. But any number of keys can expire at one timestamp, so of these only the first are kept
 /// (<see cref="IsCut"/>).
 /// </summary>
-public sealed class ChangeSelection
+internal sealed class ChangeSelection
 {
     private readonly Dictionary<ulong, Group> _groups = [];
     private readonly PriorityQueue<Group, ulong> _newestFirst = new();

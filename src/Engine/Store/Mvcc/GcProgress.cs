@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Mvcc;
 /// <param name="PassComplete">
 /// Whether the pass has ended. There is nothing more to do until the store or its threshold changes.
 /// </param>
-public readonly record struct GcProgress(
+internal readonly record struct GcProgress(
     int Examined,
     int FreedKeys,
     int FreedVersions,

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Mvcc;
 /// The timestamp of the previous version, if a reader just below the change finds a value in it; otherwise zero. So it
 /// does not depend on how much garbage was collected.
 /// </param>
-public readonly record struct MvccChange(ReadOnlyMemory<byte> Key, MvccVersion Version, Timestamp Previous)
+internal readonly record struct MvccChange(ReadOnlyMemory<byte> Key, MvccVersion Version, Timestamp Previous)
 {
     /// <summary>
     /// Whether the version <see cref="Previous"/> expired. <see cref="Version"/> is then a tombstone at the expiry,

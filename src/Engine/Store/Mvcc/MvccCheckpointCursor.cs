@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Mvcc;
 /// one.
 /// </para>
 /// </summary>
-public sealed class MvccCheckpointCursor
+internal sealed class MvccCheckpointCursor
 {
     internal MvccCheckpointCursor(Timestamp decided, Timestamp gcThreshold, Separator? after = null)
     {

@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>The limits of <see cref="MvccStore"/>.</summary>
-public static class MvccLimits
+internal static class MvccLimits
 {
     /// <summary>
     /// The longest routing key in bytes: the user's key, and space for a prefix (at present eight bytes of hash).

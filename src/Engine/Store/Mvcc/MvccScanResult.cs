@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Mvcc;
 /// <param name="Rows">The number of rows.</param>
 /// <param name="Bytes">The size of their keys and values; only of the keys if only keys were requested.</param>
 /// <param name="Examined">The number of examined versions, which is the cost of the slice.</param>
-public readonly record struct MvccScanResult(byte[]? ResumeKey, int Rows, long Bytes, int Examined)
+internal readonly record struct MvccScanResult(byte[]? ResumeKey, int Rows, long Bytes, int Examined)
 {
     /// <summary>Whether the interval is finished.</summary>
     public bool IsComplete => ResumeKey is null;

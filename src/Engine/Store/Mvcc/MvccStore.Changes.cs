@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>Finds the changes of a time interval, from the recent versions or with a walk over all versions.</summary>
-public sealed partial class MvccStore
+internal sealed partial class MvccStore
 {
     private RecentVersions? _recent;
 
@@ -44,7 +44,6 @@ public sealed partial class MvccStore
         ChangeSelection selection
     )
     {
-        ArgumentNullException.ThrowIfNull(selection);
         ThrowIfCollected(selection.After);
         if (_recent is null || selection.After < _recent.CompleteAfter)
             return false;
@@ -112,7 +111,6 @@ public sealed partial class MvccStore
     /// </exception>
     public ChangeCursor? Changes(ChangeCursor cursor, ReadOnlySpan<byte> end, bool hasEnd, ChangeSelection selection)
     {
-        ArgumentNullException.ThrowIfNull(selection);
         ThrowIfCollected(selection.After);
         if (hasEnd && cursor.Key.AsSpan().SequenceCompareTo(end) >= 0)
             return null;

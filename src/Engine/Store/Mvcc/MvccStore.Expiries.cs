@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Mvcc;
 /// Finds the expiries of a time interval without a walk, while somebody follows the changes. An expiry is not stored:
 /// it follows from a version that no newer one replaced in time.
 /// </summary>
-public sealed partial class MvccStore
+internal sealed partial class MvccStore
 {
     private ExpiryWindow? _expiries;
 

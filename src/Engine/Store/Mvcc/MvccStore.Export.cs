@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>Reads versions for a backup.</summary>
-public sealed partial class MvccStore
+internal sealed partial class MvccStore
 {
     /// <summary>Few, because skipping the old versions of a key costs a search, and the owner holds its lock.</summary>
     private const int MaxExaminedPerExport = 2048;

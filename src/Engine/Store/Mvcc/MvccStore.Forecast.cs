@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>Tells when the collection will have work, if nothing is written any more.</summary>
-public sealed partial class MvccStore
+internal sealed partial class MvccStore
 {
     /// <summary>
     /// Returns a GC threshold that frees enough of <see cref="PayloadBytes"/>; null if none does. It is at most twice

@@ -5,7 +5,7 @@ namespace GrainDb.Engine.Mvcc;
 /// <summary>
 /// The store as one layer of a range with runs. These reads show all that it has, whatever its threshold.
 /// </summary>
-public sealed partial class MvccStore
+internal sealed partial class MvccStore
 {
     /// <summary>No version is older.</summary>
     internal Timestamp Oldest => new(_oldest);

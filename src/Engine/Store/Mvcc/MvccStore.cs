@@ -24,7 +24,7 @@ namespace GrainDb.Engine.Mvcc;
 /// including the changes of the threshold. This restores the exact content.
 /// </para>
 /// </summary>
-public sealed partial class MvccStore
+internal sealed partial class MvccStore
 {
     private readonly VersionSlabs _slabs = new();
     private readonly VersionTree _tree;
@@ -349,8 +349,6 @@ public sealed partial class MvccStore
     /// </exception>
     public bool WriteSlice(MvccCheckpointCursor cursor, IBufferWriter<byte> output, int maxBytes)
     {
-        ArgumentNullException.ThrowIfNull(cursor);
-        ArgumentNullException.ThrowIfNull(output);
         ArgumentOutOfRangeException.ThrowIfLessThan(maxBytes, 1);
         if (!ReferenceEquals(cursor, _checkpoint))
             throw new InvalidOperationException("The checkpoint has ended.");

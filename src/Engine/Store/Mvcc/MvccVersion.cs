@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Mvcc;
 /// The value is absent from this timestamp on; <see cref="Timestamp.Zero"/> if it never expires.
 /// </param>
 /// <param name="Value">The value. Its memory is immutable and stays valid.</param>
-public readonly record struct MvccVersion(
+internal readonly record struct MvccVersion(
     Timestamp Timestamp,
     bool IsTombstone,
     Timestamp ExpiresAt,

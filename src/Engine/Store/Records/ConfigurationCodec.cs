@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Records;
 /// | voters, then outgoing, each: u8 bytes of the name, name (UTF-8), 16 bytes id (big-endian GUID)
 /// </code>
 /// </summary>
-public static class ConfigurationCodec
+internal static class ConfigurationCodec
 {
     private const byte Version = 1;
     private const int GuidBytes = 16;
@@ -18,7 +18,6 @@ public static class ConfigurationCodec
     /// <summary>Encodes a configuration.</summary>
     public static byte[] Encode(RangeConfiguration configuration)
     {
-        ArgumentNullException.ThrowIfNull(configuration);
         using var bytes = new MemoryStream();
         bytes.WriteByte(Version);
         bytes.WriteByte(checked((byte)configuration.Voters.Length));

@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Records;
 /// <summary>
 /// Integers as values: UTF-8 decimal text with an optional minus sign, within 64 bits. A missing key counts as 0.
 /// </summary>
-public static class Increment
+internal static class Increment
 {
     /// <summary>The media type of a value that an increment creates, if the request names none.</summary>
     public const string ContentType = "text/plain";

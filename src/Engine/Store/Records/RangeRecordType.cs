@@ -1,7 +1,7 @@
 namespace GrainDb.Engine.Records;
 
 /// <summary>The types of records in a range's log. The numbers are in files and messages: never reuse one.</summary>
-public static class RangeRecordType
+internal static class RangeRecordType
 {
     /// <summary>
     /// The first record of a leader's epoch. Payload: the low-water timestamp (8 bytes, little-endian) and the current

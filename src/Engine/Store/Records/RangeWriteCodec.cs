@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Records;
 ///          u32 stored length, stored bytes (<see cref="StoredValue"/>); absent for a tombstone without flag 4
 /// </code>
 /// </summary>
-public static class RangeWriteCodec
+internal static class RangeWriteCodec
 {
     private const byte Tombstone = 1;
     private const byte Expires = 2;
@@ -36,7 +36,6 @@ public static class RangeWriteCodec
     /// <summary>Appends the payload of a commit.</summary>
     public static void Encode(ReadOnlySpan<KeyWrite> writes, Timestamp commit, IBufferWriter<byte> output)
     {
-        ArgumentNullException.ThrowIfNull(output);
         BinaryPrimitives.WriteUInt16LittleEndian(output.GetSpan(2), checked((ushort)writes.Length));
         output.Advance(2);
         foreach (var write in writes)
@@ -46,7 +45,6 @@ public static class RangeWriteCodec
     /// <summary>Returns the expiry of a put that commits at <paramref name="commit"/>; zero for none.</summary>
     public static Timestamp ExpiresAt(KeyWrite write, Timestamp commit)
     {
-        ArgumentNullException.ThrowIfNull(write);
         if (write.Kind != WriteKind.Put)
             return Timestamp.Zero;
         return !write.ExpiresAt.IsZero ? write.ExpiresAt

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Records;
 /// partitioning the routing key begins with the 8 bytes of the key's XxHash3-64 (big-endian), so that an interval of
 /// routing keys is an interval of hashes.
 /// </summary>
-public static class RoutingKey
+internal static class RoutingKey
 {
     /// <summary>The number of hash bytes before the key.</summary>
     public const int HashBytes = 8;

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Records;
 /// | voters of the new range (<see cref="ConfigurationCodec"/>)
 /// </code>
 /// </summary>
-public static class SplitCodec
+internal static class SplitCodec
 {
     private const byte Version = 1;
 
@@ -19,14 +19,11 @@ public static class SplitCodec
     /// <param name="Generation">The generation that the range has from now on.</param>
     /// <param name="Key">The first routing key of the new range, and the end of the old one.</param>
     /// <param name="Right">The new range.</param>
-    /// <param name="Voters">Its voters.</param>
     public sealed record Head(long Generation, ReadOnlyMemory<byte> Key, RangeId Right, RangeConfiguration Voters);
 
     /// <summary>Writes the payload.</summary>
     public static void Encode(Head head, ArrayBufferWriter<byte> output)
     {
-        ArgumentNullException.ThrowIfNull(head);
-        ArgumentNullException.ThrowIfNull(output);
         var payload = new PayloadWriter(output);
         payload.Byte(Version);
         payload.Int64(head.Generation);

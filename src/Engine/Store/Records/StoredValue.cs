@@ -27,7 +27,7 @@ namespace GrainDb.Engine.Records;
 /// value
 /// </code>
 /// </summary>
-public static class StoredValue
+internal static class StoredValue
 {
     /// <summary>The most bytes of an origin.</summary>
     public const int MaxOriginBytes = 1 + TransactionId.Bytes + sizeof(ulong);
@@ -58,7 +58,6 @@ public static class StoredValue
     /// <summary>The number of bytes that the media type takes.</summary>
     public static int HeaderLength(string contentType)
     {
-        ArgumentNullException.ThrowIfNull(contentType);
         return Array.IndexOf(WellKnown, contentType) >= 0 ? 1 : 2 + contentType.Length;
     }
 

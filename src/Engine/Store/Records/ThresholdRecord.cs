@@ -4,7 +4,6 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Records;
 
 /// <summary>The payload of <see cref="RangeRecordType.GcThreshold"/>.</summary>
-/// <param name="Threshold">The threshold.</param>
 /// <param name="Erases">Whether the replicas remove all garbage from their files.</param>
 internal readonly record struct ThresholdRecord(Timestamp Threshold, bool Erases)
 {

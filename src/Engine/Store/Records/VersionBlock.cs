@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Records;
 /// LEB128, n    stored value
 /// </code>
 /// </summary>
-public static class VersionBlock
+internal static class VersionBlock
 {
     /// <summary>A block ends with the version that reaches this size.</summary>
     public const int TargetBytes = 256 << 10;
@@ -24,7 +24,6 @@ public static class VersionBlock
     /// <summary>Encodes versions.</summary>
     public static byte[] Encode(IEnumerable<MvccRow> rows)
     {
-        ArgumentNullException.ThrowIfNull(rows);
         var writer = new PayloadWriter();
         foreach (var (key, version) in rows)
         {

@@ -4,10 +4,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Records;
 
 /// <summary>The transaction that wrote a version.</summary>
-/// <param name="Transaction">The transaction.</param>
 /// <param name="Prepared">
 /// When the transaction prepared in this range, by the clock of the range's leader. Zero if it committed in this range
 /// alone, at its commit timestamp. The commit timestamp may come from the faster clock of another range. So only this
 /// timestamp tells whether the version was written before some other event at this leader.
 /// </param>
-public readonly record struct VersionOrigin(TransactionId Transaction, Timestamp Prepared);
+internal readonly record struct VersionOrigin(TransactionId Transaction, Timestamp Prepared);

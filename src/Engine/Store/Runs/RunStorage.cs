@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 

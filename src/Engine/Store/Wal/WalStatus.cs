@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>The state of a log.</summary>
-public enum WalStatus
+internal enum WalStatus
 {
     /// <summary>The log accepts appends.</summary>
     Healthy,
@@ -28,7 +28,7 @@ public enum WalStatus
 /// <param name="TornOffset">The offset from which on they were removed.</param>
 /// <param name="CheckpointLsn">The newest checkpoint with a valid header and footer; zero if there is none.</param>
 /// <param name="ClosedCleanly">Whether the log was closed normally.</param>
-public sealed record WalRecovery(
+internal sealed record WalRecovery(
     bool Created,
     int Segments,
     long Records,
@@ -47,7 +47,7 @@ public sealed record WalRecovery(
 /// <param name="Rotations">New segments.</param>
 /// <param name="RecycledSegments">Segments deleted by prefix truncations.</param>
 /// <param name="Checkpoints">Committed checkpoints.</param>
-public readonly record struct WalCounters(
+internal readonly record struct WalCounters(
     long Batches,
     long Records,
     long Bytes,

@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Wal;
 
 /// <content>Appending and rotation.</content>
-public sealed partial class WriteAheadLog
+internal sealed partial class WriteAheadLog
 {
     /// <summary>
     /// Makes a batch durable with one write and one <c>fdatasync</c>. If the batch does not fit, a new segment is
@@ -24,7 +24,6 @@ public sealed partial class WriteAheadLog
     /// <exception cref="ArgumentException">The batch does not continue the log.</exception>
     public void Append(WalBatch batch)
     {
-        ArgumentNullException.ThrowIfNull(batch);
         using var only = EnterAppender();
         ThrowIfBroken();
         if (batch.IsEmpty || batch.First != _lastLsn.Next)

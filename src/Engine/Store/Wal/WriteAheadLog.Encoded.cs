@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <content>Reading encoded records, for other replicas.</content>
-public sealed partial class WriteAheadLog
+internal sealed partial class WriteAheadLog
 {
     /// <summary>
     /// Copies whole records as they are encoded in the log, for <see cref="WalBatch.AddEncoded"/>. They begin at
@@ -25,7 +25,6 @@ public sealed partial class WriteAheadLog
     /// <exception cref="WalCorruptionException">A file has been damaged since it was opened.</exception>
     public int ReadEncoded(Lsn from, int maxBytes, IBufferWriter<byte> destination, out Lsn last)
     {
-        ArgumentNullException.ThrowIfNull(destination);
         ArgumentOutOfRangeException.ThrowIfNegative(maxBytes);
         if (from < FirstLsn)
             throw new LogTruncatedException(FirstLsn);

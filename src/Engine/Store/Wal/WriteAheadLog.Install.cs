@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <content>Replacing the whole log, by another replica's snapshot or by an empty log.</content>
-public sealed partial class WriteAheadLog
+internal sealed partial class WriteAheadLog
 {
     private int _installing;
 
@@ -56,9 +56,7 @@ public sealed partial class WriteAheadLog
     /// recovering and has no vote. The log must not be open. A crash leaves the damaged log or an empty one, and
     /// <see cref="Open"/> completes an interrupted discard.
     /// </summary>
-    /// <param name="fs">The files.</param>
     /// <param name="directory">The replica's own directory.</param>
-    /// <param name="range">The range.</param>
     /// <param name="incarnation">The replica's incarnation.</param>
     /// <exception cref="WalCorruptionException">
     /// The hard state is missing or damaged too, so the replica cannot be restored under its id. Nothing was removed.
@@ -67,7 +65,6 @@ public sealed partial class WriteAheadLog
     /// <exception cref="WalIOException">A system call failed. The call may be repeated.</exception>
     public static void DiscardDamaged(IWalFileSystem fs, string directory, RangeId range, Guid incarnation)
     {
-        ArgumentNullException.ThrowIfNull(fs);
         if (HardStateFile.Open(fs, directory, range, incarnation).Read() is null)
             throw new WalCorruptionException(
                 directory,

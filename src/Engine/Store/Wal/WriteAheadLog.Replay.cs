@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <content>Reading, and truncating both ends.</content>
-public sealed partial class WriteAheadLog
+internal sealed partial class WriteAheadLog
 {
     /// <summary>
     /// Returns the records from an LSN up to the last one that was durable when the enumeration began. Appends may run

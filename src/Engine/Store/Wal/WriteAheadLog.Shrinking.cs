@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Wal;
 /// Gives disk space back after the state has shrunk. Otherwise the older checkpoint and the log keep what was removed
 /// until two more checkpoints are due, and a quiet replica never writes those.
 /// </content>
-public sealed partial class WriteAheadLog
+internal sealed partial class WriteAheadLog
 {
     /// <summary>Two checkpoints and the log between them take up to 3.5 times the size of a steady state.</summary>
     private const int BloatFactor = 4;

@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Wal;
 /// The newest records may be durable only in the node's journal. They form the tail, which is kept in memory until it
 /// is spilled to the active segment as one ordinary frame. All its records have one epoch, and their room is allocated.
 /// </content>
-public sealed partial class WriteAheadLog
+internal sealed partial class WriteAheadLog
 {
     // Held during a spill, and from the staging of a batch until it is settled. Taken after the appender's lock.
     private readonly Lock _spilling = new();

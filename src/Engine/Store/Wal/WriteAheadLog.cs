@@ -22,7 +22,7 @@ namespace GrainDb.Engine.Wal;
 /// Readers end with <see cref="LogReplacedException"/> if the suffix is truncated or a snapshot replaces the log.
 /// </para>
 /// </remarks>
-public sealed partial class WriteAheadLog : IDisposable
+internal sealed partial class WriteAheadLog : IDisposable
 {
     private readonly WalOptions _options;
     private readonly SegmentFiles _files;
@@ -282,7 +282,6 @@ public sealed partial class WriteAheadLog : IDisposable
     /// file of the replica.
     /// </summary>
     /// <param name="options">Sizes.</param>
-    /// <param name="fs">The files.</param>
     /// <param name="directory">The replica's own directory. It is created if it is missing.</param>
     /// <param name="range">The range. The log of another one is refused.</param>
     /// <param name="incarnation">The replica's incarnation. The log of another one is refused.</param>
@@ -307,8 +306,6 @@ public sealed partial class WriteAheadLog : IDisposable
         WriteTurns? turns
     )
     {
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(fs);
         options.Check(nameof(options));
         if (!options.NeedsDirectory)
             DurableDirectory.Create(fs, directory);

@@ -7,7 +7,7 @@ using GrainDb.Engine.Keys;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -4,7 +4,6 @@ using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;

@@ -4,7 +4,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.Logging.Abstractions;

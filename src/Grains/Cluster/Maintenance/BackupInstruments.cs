@@ -3,7 +3,6 @@ using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Backups;
 

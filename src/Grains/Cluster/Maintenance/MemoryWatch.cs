@@ -1,9 +1,9 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Metrics;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;
 

@@ -8,7 +8,6 @@ using GrainDb.Engine.Replicas;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Clocks;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Ranges;
 

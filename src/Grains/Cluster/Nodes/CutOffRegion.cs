@@ -1,7 +1,7 @@
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Nodes;

@@ -6,7 +6,7 @@ using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Partitions;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Backups;

@@ -9,7 +9,7 @@ using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wiring;
 using GrainDb.Grains.Clocks;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;

@@ -4,7 +4,7 @@ using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;

@@ -3,7 +3,6 @@ using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Ranges;

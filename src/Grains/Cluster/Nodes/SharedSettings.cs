@@ -3,7 +3,7 @@ using System.Text;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Nodes;

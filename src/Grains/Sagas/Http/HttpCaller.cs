@@ -1,5 +1,5 @@
 using System.Net;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Shared;
 
 namespace GrainDb.Grains.Sagas.Http;

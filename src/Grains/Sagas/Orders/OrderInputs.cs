@@ -96,7 +96,7 @@ internal static class OrderInput
         {
             problem =
                 $"the input is wrong at {exception.Path ?? "$"}: "
-                + $"{JsonProblem.Describe(exception, SagaJson.Options.GetTypeInfo(typeof(T)))}";
+                + $"{JsonProblem.Describe(exception, SagaJson.Options.GetTypeInfo<T>())}";
         }
 
         return null;

@@ -1,5 +1,5 @@
 using System.Data.Common;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Membership.Starting;
 using Npgsql;
 

@@ -1,5 +1,5 @@
 using System.Net.Security;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Membership.Starting;
 using StackExchange.Redis;
 

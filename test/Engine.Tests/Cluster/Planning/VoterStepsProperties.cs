@@ -40,7 +40,17 @@ public sealed class VoterStepsProperties
                             step < MostSteps,
                             $"{string.Join(',', start)} does not become {string.Join(',', target)}"
                         );
-                        if (VoterSteps.Next(voters, leader, target, static _ => true, static _ => true, static _ => null) is { } next)
+                        if (
+                            VoterSteps.Next(
+                                voters,
+                                leader,
+                                target,
+                                static _ => true,
+                                static _ => true,
+                                static _ => null
+                            ) is
+                            { } next
+                        )
                         {
                             Assert.Contains(leader, next);
                             Assert.True(
@@ -56,7 +66,9 @@ public sealed class VoterStepsProperties
                         }
                     }
 
-                    Assert.Null(VoterSteps.Next(voters, voters[0], target, static _ => true, static _ => true, static _ => null));
+                    Assert.Null(
+                        VoterSteps.Next(voters, voters[0], target, static _ => true, static _ => true, static _ => null)
+                    );
                 }
             );
 
@@ -64,21 +76,46 @@ public sealed class VoterStepsProperties
     public void A_leader_that_leaves_waits_for_no_voter_that_is_down() =>
         Assert.Equal(
             ["a", "b", "d"],
-            VoterSteps.Next(["a", "b", "c"], "a", ["b", "d", "e"], name => name != "b", name => name != "b", static _ => null)
+            VoterSteps.Next(
+                ["a", "b", "c"],
+                "a",
+                ["b", "d", "e"],
+                name => name != "b",
+                name => name != "b",
+                static _ => null
+            )
         );
 
     [Fact]
     public void A_voter_that_is_down_leaves_first() =>
         Assert.Equal(
             ["a", "b", "d"],
-            VoterSteps.Next(["a", "b", "c"], "a", ["a", "d", "e"], name => name != "c", name => name != "c", static _ => null)
+            VoterSteps.Next(
+                ["a", "b", "c"],
+                "a",
+                ["a", "d", "e"],
+                name => name != "c",
+                name => name != "c",
+                static _ => null
+            )
         );
 
     [Fact]
     public void No_change_leaves_a_range_without_a_quorum() =>
-        Assert.Null(VoterSteps.Next(["a", "b", "c"], "a", ["a", "b"], name => name != "b", name => name != "b", static _ => null));
+        Assert.Null(
+            VoterSteps.Next(
+                ["a", "b", "c"],
+                "a",
+                ["a", "b"],
+                name => name != "b",
+                name => name != "b",
+                static _ => null
+            )
+        );
 
     [Fact]
     public void With_everything_added_and_nobody_to_lead_it_waits() =>
-        Assert.Null(VoterSteps.Next(["a", "b"], "a", ["b"], name => name != "b", name => name != "b", static _ => null));
+        Assert.Null(
+            VoterSteps.Next(["a", "b"], "a", ["b"], name => name != "b", name => name != "b", static _ => null)
+        );
 }

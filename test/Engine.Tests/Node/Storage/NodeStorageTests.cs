@@ -2,7 +2,6 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;

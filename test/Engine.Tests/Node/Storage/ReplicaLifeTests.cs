@@ -1,5 +1,5 @@
 using CsCheck;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Tests.Memory;
 using GrainDb.Engine.Tests.Transactions;
 using GrainDb.Interfaces.Errors;

@@ -1,5 +1,5 @@
 using System.Text;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;

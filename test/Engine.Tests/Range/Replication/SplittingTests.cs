@@ -1,4 +1,4 @@
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Tests.Leader;

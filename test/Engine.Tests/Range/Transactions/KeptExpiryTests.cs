@@ -144,8 +144,5 @@ public sealed class KeptExpiryTests
     }
 
     private static TransactRequest Incrementing(string key, TimeSpan? timeToLive = null) =>
-        new()
-        {
-            Writes = [new TransactWrite("", RangeRig.Put(key, "", timeToLive: timeToLive), 1)],
-        };
+        new() { Writes = [new TransactWrite("", RangeRig.Put(key, "", timeToLive: timeToLive), 1)] };
 }

@@ -127,7 +127,9 @@ public sealed class ParticipantFailureTests
             (committing.Answered().Failure!.Outcome, committing.Answered().Failure!.Transaction)
         );
         var prepared = trio.Run(second.PrepareAsync(prepare).AsTask()).PrepareTimestamp;
-        var commit = trio.Run(second.CommitAsync(new RangeCommit(Work(b, "b"), [], Timestamp.Zero)).AsTask()).CommitTimestamp;
+        var commit = trio.Run(
+            second.CommitAsync(new RangeCommit(Work(b, "b"), [], Timestamp.Zero)).AsTask()
+        ).CommitTimestamp;
         Assert.False(prepared.IsZero || commit.IsZero);
         Assert.Equal(commit, second.Replica.FindOutcome(b));
         Assert.Equal(commit, trio.Run(trio.BeginRead(second, "b")).Version);

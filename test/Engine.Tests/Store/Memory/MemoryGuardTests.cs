@@ -1,4 +1,4 @@
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
-using GrainDb.Engine.Failover;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Jobs.Failover;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;

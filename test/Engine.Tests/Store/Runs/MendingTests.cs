@@ -1,5 +1,5 @@
-using GrainDb.Engine.Failover;
 using GrainDb.Engine.Jobs.Damage;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Replication;

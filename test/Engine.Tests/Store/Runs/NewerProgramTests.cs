@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Wal;
 using GrainDb.Engine.Wal;

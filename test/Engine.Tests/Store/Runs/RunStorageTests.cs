@@ -1,5 +1,5 @@
 using System.Text;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Keys;

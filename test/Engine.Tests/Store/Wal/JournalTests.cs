@@ -2,7 +2,6 @@ using System.Buffers;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
-using GrainDb.Grains.Hosting;
 using GrainDb.Simulation;
 using GrainDb.Simulation.Disks;
 using Xunit;

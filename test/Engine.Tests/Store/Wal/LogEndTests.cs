@@ -1,7 +1,6 @@
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
-using GrainDb.Grains.Hosting;
 using GrainDb.Simulation.Disks;
 using Xunit;
 using static GrainDb.Engine.Tests.Wal.JournalRig;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using GrainDb.Client;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Server;
 using GrainDb.Support;

@@ -4,6 +4,5 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Jobs.Damage;
 
 /// <summary>Another replica of a range, which may have the versions of a gap.</summary>
-/// <param name="Replica">The replica.</param>
 /// <param name="ReadAsync">Asks it. May throw anything.</param>
 internal sealed record GapPeer(ReplicaDescriptor Replica, Func<GapRequest, Task<GapPage>> ReadAsync);

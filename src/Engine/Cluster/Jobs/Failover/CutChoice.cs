@@ -1,21 +1,20 @@
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Regions;
 
-namespace GrainDb.Engine.Failover;
+namespace GrainDb.Engine.Jobs.Failover;
 
 /// <summary>
 /// Chooses one timestamp for all ranges of a forced failover, and the reader from which each successor begins. A reader
 /// is of no use if it ends before another range's oldest snapshot. The ranges do not depend on the timestamp that the
 /// operator confirms: each of them must serve it. A damaged reader counts only if its range has no sound one.
 /// </summary>
-public sealed class CutChoice
+internal sealed class CutChoice
 {
     private readonly ReaderSnapshots[][] _ranges;
 
     /// <param name="readers">The readers that answered, of all ranges.</param>
     public CutChoice(IReadOnlyCollection<ReaderSnapshots> readers)
     {
-        ArgumentNullException.ThrowIfNull(readers);
         var sound = readers.Where(reader => !reader.IsDamaged).Select(reader => reader.Range).ToHashSet();
         var usable = readers.Where(reader => !(reader.IsDamaged && sound.Contains(reader.Range))).ToList();
         var oldest = usable

@@ -1,4 +1,4 @@
-namespace GrainDb.Engine.Failover;
+namespace GrainDb.Engine.Jobs.Failover;
 
 /// <summary>Deliberate errors of forced failovers. See <c>DeliberateError</c>.</summary>
 internal static class FailoverFaults

@@ -7,19 +7,18 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Engine.Failover;
+namespace GrainDb.Engine.Jobs.Failover;
 
 /// <summary>A write after the timestamp of a cut.</summary>
-/// <param name="Write">The write.</param>
 /// <param name="Prepared">The timestamp of its intent; zero if it had none.</param>
-public readonly record struct LaterWrite(LostWrite Write, Timestamp Prepared)
+internal readonly record struct LaterWrite(LostWrite Write, Timestamp Prepared)
 {
     /// <summary>The same on a replica that has the version, and on one that has only the intent.</summary>
     public Timestamp Logged => Prepared.IsZero ? Write.Version : Prepared;
 }
 
 /// <summary>Finds what a replica has beyond a <see cref="RangeCut"/>. The walks block.</summary>
-public static class LaterWrites
+internal static class LaterWrites
 {
     /// <summary>
     /// Applies the whole log of a replica that will never serve again. It may not know how far the log is committed,
@@ -27,7 +26,6 @@ public static class LaterWrites
     /// </summary>
     public static void ApplyWholeLog(ReplicaAcceptor replaced)
     {
-        ArgumentNullException.ThrowIfNull(replaced);
         replaced.Load();
         replaced.CommitAndApply(replaced.Replica.Log.LastLsn);
     }
@@ -92,7 +90,6 @@ public static class LaterWrites
     /// </summary>
     public static Resolution[] FindUnsettled(RangeReplica replica, Timestamp after)
     {
-        ArgumentNullException.ThrowIfNull(replica);
         lock (replica.Gate)
         {
             var later = replica.Transactions.Unsettled.ByAge.Where(commit => commit.Commit > after);

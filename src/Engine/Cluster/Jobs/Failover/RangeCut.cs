@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Engine.Failover;
+namespace GrainDb.Engine.Jobs.Failover;
 
 /// <summary>
 /// The state of a range at a timestamp, with which its successor begins. A reader's newest snapshot lies below all of
@@ -20,7 +20,7 @@ namespace GrainDb.Engine.Failover;
 /// </param>
 /// <param name="UpTo">The cut keeps what is committed up to this timestamp.</param>
 /// <param name="BeginsAt">The successor's timestamps lie above this one.</param>
-public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo, Timestamp BeginsAt)
+internal sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo, Timestamp BeginsAt)
 {
     private const int BlockBytes = 256 * 1024;
 
@@ -30,14 +30,11 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
     private bool IsWhole => UpTo == Timestamp.Max;
 
     /// <summary>Returns the snapshots at which a reader can be cut; null if there are none.</summary>
-    /// <param name="reader">The reader.</param>
-    /// <param name="node">Its node.</param>
     /// <param name="isImported">
     /// Whether a restore filled the range. It is then incomplete until it has a GC threshold.
     /// </param>
     public static ReaderSnapshots? Survey(ReplicaAcceptor reader, string node, bool isImported)
     {
-        ArgumentNullException.ThrowIfNull(reader);
         var replica = reader.Replica;
         lock (replica.Gate)
         {
@@ -75,8 +72,6 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
         RangeDescriptor part
     )
     {
-        ArgumentNullException.ThrowIfNull(reader);
-        ArgumentNullException.ThrowIfNull(part);
         lock (reader.Replica.Gate)
         {
             return
@@ -99,8 +94,6 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
     /// <exception cref="InvalidOperationException">The reader no longer has the state at the timestamp.</exception>
     public bool TryFill(ReplicaAcceptor successor, ReplicaAcceptor reader, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(successor);
-        ArgumentNullException.ThrowIfNull(reader);
         Load(reader);
         return TryFill(
             successor,

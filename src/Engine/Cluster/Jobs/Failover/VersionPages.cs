@@ -5,7 +5,7 @@ using GrainDb.Engine.State;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Failover;
+namespace GrainDb.Engine.Jobs.Failover;
 
 /// <summary>Walks over the versions of a replica, one page at a time. Blocks; call it without the gate.</summary>
 internal static class VersionPages

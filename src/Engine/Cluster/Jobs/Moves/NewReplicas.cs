@@ -1,6 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Interfaces.Nodes;

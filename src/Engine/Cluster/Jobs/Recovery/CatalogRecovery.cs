@@ -1,5 +1,5 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;

@@ -1,6 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Time;

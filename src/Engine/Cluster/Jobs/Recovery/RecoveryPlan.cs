@@ -216,7 +216,6 @@ internal sealed class RecoveryPlan(
     /// has left its first generation, and is older than the range. It is also older than all ranges between the two:
     /// ranges never change their order, so it cannot have had keys beyond one that existed before it.
     /// </summary>
-    /// <param name="range">The range.</param>
     /// <param name="all">The ranges of its keyspace, in the order of their keys.</param>
     internal static IEnumerable<RangeId> FindSplitAncestors(RangeDescriptor range, IReadOnlyList<RangeDescriptor> all)
     {

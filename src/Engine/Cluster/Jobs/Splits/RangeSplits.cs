@@ -46,7 +46,6 @@ internal sealed class RangeSplits(
     private readonly ConcurrentDictionary<RangeId, bool> _splitting = new();
 
     /// <summary>Splits a range.</summary>
-    /// <param name="leader">Its leader.</param>
     /// <param name="key">The first routing key of the new range; null for the middle.</param>
     /// <param name="cancellationToken">Ends the preparation.</param>
     /// <returns>The new range.</returns>

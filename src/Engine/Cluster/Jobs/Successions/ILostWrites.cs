@@ -1,5 +1,5 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;

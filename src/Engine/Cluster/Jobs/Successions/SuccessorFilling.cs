@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;

@@ -7,7 +7,6 @@ namespace GrainDb.Engine.Runs;
 internal static class GapLocator
 {
     /// <summary>Every block lies before its parent, so its offset leads to it. Blocks.</summary>
-    /// <param name="file">The file.</param>
     /// <param name="damaged">The block. For a filter, the answer is its section.</param>
     /// <param name="tryRead">Returns another block of the file; null if that is damaged too.</param>
     public static KeyGap Find(RunFile file, BlockHandle damaged, Func<BlockHandle, byte[]?> tryRead)

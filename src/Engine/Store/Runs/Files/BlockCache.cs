@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using GrainDb.Engine.Life;
+using GrainDb.Engine.Memory;
 
 namespace GrainDb.Engine.Runs;
 

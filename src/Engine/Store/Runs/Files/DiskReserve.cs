@@ -29,7 +29,6 @@ internal sealed class DiskReserve
 
     /// <summary>The claim of an idle replica stays, because it will be woken for its garbage.</summary>
     /// <param name="directory">The replica's directory.</param>
-    /// <param name="claim">Its claim.</param>
     /// <param name="exists">Whether the directory still exists.</param>
     public void Close(string directory, Claim claim, Func<bool> exists)
     {

@@ -1,7 +1,6 @@
 namespace GrainDb.Engine.Runs;
 
 /// <summary>Keeps files of a <see cref="RunDirectory"/> from being deleted, until it is disposed.</summary>
-/// <param name="directory">The directory.</param>
 /// <param name="runs">The runs; null for all files.</param>
 internal sealed class RunHold(RunDirectory directory, SortedRun[]? runs) : IDisposable
 {

@@ -12,7 +12,6 @@ namespace GrainDb.Engine.Runs;
 /// <param name="LastTimestamp">The timestamp of that version.</param>
 /// <param name="Summary">Of all its versions.</param>
 /// <param name="Keys">Its different keys.</param>
-/// <param name="Versions">Its versions.</param>
 internal sealed record RunFile(
     long Id,
     BlockHandle Root,

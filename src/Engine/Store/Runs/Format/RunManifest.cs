@@ -8,7 +8,6 @@ namespace GrainDb.Engine.Runs;
 /// The first block of a checkpoint with runs. It stands for all versions up to the checkpoint's record.
 /// </summary>
 /// <param name="GcThreshold">The threshold at that record, or a later one. No merge has used a higher one.</param>
-/// <param name="Runs">The runs.</param>
 internal sealed record RunManifest(Timestamp GcThreshold, SortedRun[] Runs)
 {
     private const byte BlockVersion = 64;

@@ -21,7 +21,6 @@ internal sealed class GarbageRule(Layers others, Timestamp oldestInTable, Timest
     public Timestamp Threshold => threshold;
 
     /// <summary>Blocks. It is quickest for ascending keys.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="version">One above the threshold, or the merge's newest one up to it.</param>
     public VersionFate Judge(ReadOnlySpan<byte> key, in MvccVersion version)
     {

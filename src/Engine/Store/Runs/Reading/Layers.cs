@@ -39,7 +39,6 @@ internal sealed class Layers(RunDirectory directory, MvccStore[] frozen, SortedR
             .Concat(Runs.Select(run => new RunCursor(directory, run, mode, isWanted) { SkippedDamage = skipped }));
 
     /// <summary>Looks for the newest version of a key up to a timestamp. It may be a tombstone.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="at">The timestamp.</param>
     /// <param name="withValue">Whether the value is needed.</param>
     /// <param name="mode">Whether to use the disk.</param>

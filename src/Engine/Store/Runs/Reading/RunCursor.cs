@@ -7,7 +7,6 @@ namespace GrainDb.Engine.Runs;
 
 /// <summary>Walks over a run. It keeps one block of each level: a file's root, a section, and versions.</summary>
 /// <param name="directory">Has the files.</param>
-/// <param name="run">The run.</param>
 /// <param name="mode">A mode that allows the disk.</param>
 /// <param name="isWanted">The cursor skips the files and blocks for which this is false; null to skip none.</param>
 internal sealed class RunCursor(

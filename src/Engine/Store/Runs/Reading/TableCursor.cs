@@ -6,7 +6,6 @@ namespace GrainDb.Engine.Runs;
 /// <summary>
 /// Walks over a table, to which versions may be added meanwhile. It takes the gate for a few at a time.
 /// </summary>
-/// <param name="table">The table.</param>
 /// <param name="gate">Guards it; null if it does not change.</param>
 internal sealed class TableCursor(MvccStore table, Lock? gate) : VersionCursor
 {

@@ -24,7 +24,6 @@ namespace GrainDb.Engine.Wal;
 /// </code>
 /// Version 1 has no timestamp: its meta begins at 64.
 /// </summary>
-/// <param name="Range">The range.</param>
 /// <param name="Incarnation">The replica's incarnation.</param>
 /// <param name="Lsn">The state contains every record up to and including this one.</param>
 /// <param name="Epoch">The epoch of that record.</param>

@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Wal;
 /// <param name="bytesPerSecond">The average limit, above zero. It is read again for each block.</param>
 /// <param name="pause">Waits for the given time or less, and returns true if the checkpoint should end.</param>
 /// <param name="time">Measures the elapsed time.</param>
-public sealed class CheckpointPace(Func<long> bytesPerSecond, Func<TimeSpan, bool> pause, TimeProvider time)
+internal sealed class CheckpointPace(Func<long> bytesPerSecond, Func<TimeSpan, bool> pause, TimeProvider time)
 {
     /// <summary>Shorter pauses are added to the next one.</summary>
     public static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(1);

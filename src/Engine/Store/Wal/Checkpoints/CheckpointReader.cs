@@ -7,15 +7,14 @@ using GrainDb.Interfaces.Values;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>A checkpoint that was skipped because it is invalid.</summary>
-/// <param name="File">Its file.</param>
 /// <param name="Reason">What is wrong with it.</param>
-public sealed record InvalidCheckpoint(string File, string Reason);
+internal sealed record InvalidCheckpoint(string File, string Reason);
 
 /// <summary>
 /// A checkpoint whose blocks were all verified when it was opened. It keeps its file open, so it stays readable while
 /// newer checkpoints replace it.
 /// </summary>
-public sealed class CheckpointReader : IDisposable
+internal sealed class CheckpointReader : IDisposable
 {
     // The constants of FNV-1a with 64 bits.
     private const ulong HashStart = 0xcbf29ce484222325;

@@ -28,7 +28,6 @@ internal sealed class CheckpointStore
     /// <param name="removing">The log's lock for removing and replacing files. It is taken before the gate.</param>
     /// <param name="fileSystem">The files.</param>
     /// <param name="directory">The replica's directory.</param>
-    /// <param name="range">The range.</param>
     /// <param name="incarnation">The replica's incarnation.</param>
     public CheckpointStore(
         WriteAheadLog log,

@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Wal;
 /// visible. Without it, the checkpoint leaves no trace. A log has at most one writer at a time. Not thread-safe, but
 /// appends may run at the same time.
 /// </summary>
-public sealed class CheckpointWriter : IDisposable
+internal sealed class CheckpointWriter : IDisposable
 {
     /// <summary>The maximum size of a block.</summary>
     public const int MaxBlockBytes = 64 << 20;

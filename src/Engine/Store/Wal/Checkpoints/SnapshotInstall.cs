@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Wal;
 /// it take effect. Without it, nothing remains, also after a crash. Not thread-safe, but appends may run while blocks
 /// are written.
 /// </summary>
-public sealed class SnapshotInstall : IDisposable
+internal sealed class SnapshotInstall : IDisposable
 {
     private readonly WriteAheadLog _log;
     private bool _finished;

@@ -14,7 +14,6 @@ namespace GrainDb.Engine.Wal;
 /// </para>
 /// The file is open only during a call, so a replica needs no further descriptor. Thread-safe.
 /// </summary>
-/// <param name="files">The files.</param>
 /// <param name="directory">The replica's directory.</param>
 /// <param name="incarnation">The replica.</param>
 /// <param name="ends">Syncs it in the background. Without that, only a slot that exists is kept up to date.</param>

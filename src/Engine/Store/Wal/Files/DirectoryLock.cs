@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Wal;
 /// The exclusive lock of a data directory: an operating system lock (<c>flock</c>) on a file <c>LOCK</c>. It ends with
 /// the process, also after a crash. The file stays and has no meaning by itself.
 /// </summary>
-public sealed class DirectoryLock : IDisposable
+internal sealed class DirectoryLock : IDisposable
 {
     private readonly IDisposable _handle;
 

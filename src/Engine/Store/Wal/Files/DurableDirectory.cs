@@ -1,7 +1,7 @@
 namespace GrainDb.Engine.Wal;
 
 /// <summary>Creates directories so that they survive a crash.</summary>
-public static class DurableDirectory
+internal static class DurableDirectory
 {
     /// <summary>
     /// Creates a directory with its missing parents, and makes their names durable. An existing parent's name is synced
@@ -9,7 +9,6 @@ public static class DurableDirectory
     /// </summary>
     public static void Create(IWalFileSystem fileSystem, string directory)
     {
-        ArgumentNullException.ThrowIfNull(fileSystem);
         ArgumentException.ThrowIfNullOrEmpty(directory);
         if (fileSystem.DirectoryExists(directory))
             return;

@@ -1,7 +1,7 @@
 namespace GrainDb.Engine.Wal;
 
 /// <summary>An open file with positional reads and writes. Disposing closes it, but makes nothing durable.</summary>
-public interface IWalFile : IDisposable
+internal interface IWalFile : IDisposable
 {
     /// <summary>The file's path.</summary>
     string Path { get; }

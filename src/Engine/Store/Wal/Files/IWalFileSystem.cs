@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Wal;
 /// every other failed system call. It repeats no write or sync. A file is durable after its sync <b>and</b>, if its
 /// name is new, changed or deleted, the sync of its directory. Implementations are thread-safe.
 /// </remarks>
-public interface IWalFileSystem
+internal interface IWalFileSystem
 {
     /// <summary>Whether the directory exists. Throws for every error but "no such file".</summary>
     bool DirectoryExists(string path);

@@ -17,7 +17,7 @@ namespace GrainDb.Engine.Wal;
 /// file that no other process can open for writing; a call waits a few seconds for a file that another program uses.
 /// </para>
 /// </remarks>
-public sealed class NativeFileSystem : IWalFileSystem
+internal sealed class NativeFileSystem : IWalFileSystem
 {
     private const string LockFileName = "LOCK";
 

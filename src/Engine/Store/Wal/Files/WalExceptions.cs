@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>A system call on a file failed for a reason other than a full disk.</summary>
-public sealed class WalIOException : IOException
+internal sealed class WalIOException : IOException
 {
     /// <summary>Names the call, the file and the error number of the system.</summary>
     public WalIOException(string operation, string path, int errno, string reason)
@@ -38,7 +38,7 @@ public sealed class WalIOException : IOException
 /// <summary>
 /// The disk is full. If the log throws this, nothing of the batch was written, and a later append tries again.
 /// </summary>
-public sealed class DiskFullException : IOException
+internal sealed class DiskFullException : IOException
 {
     /// <summary>Names the file that could not grow.</summary>
     public DiskFullException(string path, string reason)
@@ -52,7 +52,7 @@ public sealed class DiskFullException : IOException
 /// A file is damaged in a way that no crash can cause. The replica may have lost acknowledged data, so it must not
 /// vote, and the other replicas restore it.
 /// </summary>
-public class WalCorruptionException : Exception
+internal class WalCorruptionException : Exception
 {
     /// <summary>Names file, offset and reason.</summary>
     public WalCorruptionException(string file, long offset, string reason)
@@ -94,7 +94,7 @@ internal sealed class ShortLogException(string file, long offset, string reason)
 /// A newer program wrote the file in a format that this program cannot read. The replica is unusable for this program,
 /// but nothing is lost, and nothing may be deleted.
 /// </summary>
-public sealed class UnknownFormatException : WalCorruptionException
+internal sealed class UnknownFormatException : WalCorruptionException
 {
     /// <summary>Names the file and the version.</summary>
     public UnknownFormatException(string file, int version)
@@ -112,7 +112,7 @@ public sealed class UnknownFormatException : WalCorruptionException
 /// A write or sync has failed, which ends the log's service. It is unknown what the failed batch left on the disk.
 /// Repeating an fsync proves nothing, because the kernel may have dropped the dirty pages.
 /// </summary>
-public sealed class WalBrokenException : Exception
+internal sealed class WalBrokenException : Exception
 {
     /// <summary>Names the reason.</summary>
     public WalBrokenException(string reason, Exception? cause)
@@ -123,7 +123,7 @@ public sealed class WalBrokenException : Exception
 }
 
 /// <summary>A reader asked for records that the log has already deleted.</summary>
-public sealed class LogTruncatedException : Exception
+internal sealed class LogTruncatedException : Exception
 {
     /// <summary>Names the oldest record that is left.</summary>
     public LogTruncatedException(Lsn firstLsn)
@@ -137,7 +137,7 @@ public sealed class LogTruncatedException : Exception
 /// The log's suffix was truncated, or a snapshot replaced the log, during a read or a checkpoint. What was read before
 /// is correct. Begin again.
 /// </summary>
-public sealed class LogReplacedException : InvalidOperationException
+internal sealed class LogReplacedException : InvalidOperationException
 {
     /// <summary>Creates the exception.</summary>
     public LogReplacedException()
@@ -145,7 +145,7 @@ public sealed class LogReplacedException : InvalidOperationException
 }
 
 /// <summary>Another process uses the data directory.</summary>
-public sealed class DirectoryLockedException : IOException
+internal sealed class DirectoryLockedException : IOException
 {
     /// <summary>Names the directory.</summary>
     public DirectoryLockedException(string directory)

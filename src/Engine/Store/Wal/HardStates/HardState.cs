@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Wal;
 /// <param name="PromisedNonce">The candidate's nonce. It distinguishes several campaigns of the same node.</param>
 /// <param name="ReplicaState">Member, recovering or broken, in the owner's numbering.</param>
 /// <param name="Extension">The owner's own data, at most <see cref="HardStateFile.MaxExtensionBytes"/> bytes.</param>
-public sealed record HardState(
+internal sealed record HardState(
     Epoch PromisedEpoch,
     string PromisedNode,
     Guid PromisedNonce,

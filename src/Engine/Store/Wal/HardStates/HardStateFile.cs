@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Wal;
 /// slots or a missing one mean corruption. After a failed write the content of the disk is unknown, so the failure is
 /// final. Not thread-safe.
 /// </remarks>
-public sealed class HardStateFile
+internal sealed class HardStateFile
 {
     /// <summary>The maximum size of <see cref="HardState.Extension"/>.</summary>
     public const int MaxExtensionBytes =
@@ -46,7 +46,6 @@ public sealed class HardStateFile
     /// <exception cref="WalIOException">A system call failed.</exception>
     public static HardStateFile Open(IWalFileSystem fs, string directory, RangeId range, Guid incarnation)
     {
-        ArgumentNullException.ThrowIfNull(fs);
         var file = new HardStateFile(fs, directory, range, incarnation);
         file.Load();
         return file;
@@ -59,7 +58,6 @@ public sealed class HardStateFile
     /// <exception cref="WalIOException">A system call failed.</exception>
     public static HardState? Peek(IWalFileSystem fs, string directory, RangeId range, Guid incarnation)
     {
-        ArgumentNullException.ThrowIfNull(fs);
         HardStateSlot? newest = null;
         foreach (var name in (ReadOnlySpan<string>)[WalFileNames.HardStateA, WalFileNames.HardStateB])
         {
@@ -91,7 +89,6 @@ public sealed class HardStateFile
     /// </exception>
     public void Write(HardState state)
     {
-        ArgumentNullException.ThrowIfNull(state);
         if (
             Encoding.UTF8.GetByteCount(state.PromisedNode) > HardStateSlot.MaxNameBytes
             || state.Extension.Length > MaxExtensionBytes

@@ -3,19 +3,17 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>Tells the size of a replica that is not in memory, without reading its log.</summary>
-public static class ClosedLogSize
+internal static class ClosedLogSize
 {
     /// <summary>
     /// Estimates <see cref="WriteAheadLog.BytesToCopy"/>. A replica writes a checkpoint before it is unloaded, so
     /// mostly that is all. After a crash, the segments that begin after the checkpoint count too. The rest of the
     /// segment in which the checkpoint ends is left out: only a scan could find it.
     /// </summary>
-    /// <param name="fs">The files.</param>
     /// <param name="directory">The replica's own directory.</param>
     /// <exception cref="IOException">The directory or a file is gone meanwhile.</exception>
     public static long Estimate(IWalFileSystem fs, string directory)
     {
-        ArgumentNullException.ThrowIfNull(fs);
         var names = fs.ListFiles(directory).Order(StringComparer.Ordinal).ToList();
         var covered = Lsn.Zero;
         var checkpoint = names.FindLast(name => WalFileNames.TryParseCheckpoint(name, out covered));
@@ -35,7 +33,6 @@ public static class ClosedLogSize
     /// <exception cref="IOException">The directory or the file is gone meanwhile.</exception>
     public static long OfCheckpoint(IWalFileSystem fs, string directory)
     {
-        ArgumentNullException.ThrowIfNull(fs);
         var newest = fs.ListFiles(directory)
             .Where(name => WalFileNames.TryParseCheckpoint(name, out _))
             .Max(StringComparer.Ordinal);

@@ -56,7 +56,6 @@ internal sealed class JournalInspection(
     }
 
     /// <summary>Tells whether the directory of a range is whole by itself, so that it can be copied.</summary>
-    /// <param name="directory">The directory.</param>
     /// <param name="last">Its last segment.</param>
     public void OfReplica(string directory, SegmentScan last)
     {

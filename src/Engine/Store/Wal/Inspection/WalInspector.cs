@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Wal;
 /// changes nothing and takes no lock. So for a running node it may report an append that has just begun. It never
 /// prints payloads.
 /// </summary>
-public static class WalInspector
+internal static class WalInspector
 {
     private const string RangesDirectory = "ranges";
 
@@ -36,8 +36,6 @@ public static class WalInspector
         Func<string, ExpectedFiles> expectedOf
     )
     {
-        ArgumentNullException.ThrowIfNull(fs);
-        ArgumentNullException.ThrowIfNull(output);
         var (problems, nodes) = (0, Nodes(fs, dir));
         foreach (var replica in Replicas(fs, dir))
         {

@@ -12,7 +12,6 @@ namespace GrainDb.Engine.Wal.Journals;
 /// </para>
 /// Thread-safe. All methods block.
 /// </summary>
-/// <param name="files">The files.</param>
 /// <param name="path">Its file.</param>
 /// <param name="sizes">Its bounds.</param>
 /// <param name="park">Makes a tail durable that its segment does not take, or throws.</param>

@@ -4,8 +4,6 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal.Journals;
 
 /// <summary>Where a tail belongs. Its room there is allocated.</summary>
-/// <param name="Range">The range.</param>
-/// <param name="Replica">The replica.</param>
 /// <param name="Segment">The first LSN of the segment.</param>
 /// <param name="Offset">The offset of the tail's frame.</param>
 internal readonly record struct TailPlace(RangeId Range, Guid Replica, Lsn Segment, long Offset)

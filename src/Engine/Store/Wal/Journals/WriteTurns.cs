@@ -125,7 +125,9 @@ internal sealed class WriteTurns
     }
 
     /// <summary>A batch that fails must not leave the others with their locks, or without an answer.</summary>
+#pragma warning disable CA1517 // The analyzer misses that the loop writes through its reference.
     private void Advance(Span<Seat> seats, Step step)
+#pragma warning restore CA1517
     {
         foreach (ref var seat in seats)
         {

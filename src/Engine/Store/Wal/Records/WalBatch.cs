@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Wal;
 /// <param name="payload">The space for the payload, with undefined content.</param>
 /// <param name="state">The value that the caller passed.</param>
 /// <returns>The number of bytes written, from the start.</returns>
-public delegate int WalPayloadWriter<in TState>(Span<byte> payload, TState state)
+internal delegate int WalPayloadWriter<in TState>(Span<byte> payload, TState state)
     where TState : allows ref struct;
 
 /// <summary>
@@ -16,7 +16,7 @@ public delegate int WalPayloadWriter<in TState>(Span<byte> payload, TState state
 /// disk and the wire use the same bytes. The pooled buffer has space for the batch header, which only the disk has
 /// (docs/formats/wal.md), so that the log can write the batch without copying it. Reusable. Not thread-safe.
 /// </summary>
-public sealed class WalBatch : IDisposable
+internal sealed class WalBatch : IDisposable
 {
     /// <summary>The maximum size of a batch's records.</summary>
     public const int MaxBytes = 128 << 20;

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Wal;
 /// <param name="Lsn">The record's position.</param>
 /// <param name="Timestamp">The proposer's timestamp; zero if the type has none.</param>
 /// <param name="Payload">At most <see cref="WalRecordCodec.MaxPayloadBytes"/> bytes.</param>
-public readonly record struct WalRecord(
+internal readonly record struct WalRecord(
     byte Type,
     byte Flags,
     Epoch Epoch,

@@ -20,7 +20,7 @@ namespace GrainDb.Engine.Wal;
 /// </code>
 /// The CRC covers the length, and padding must be zero, so the codec detects every flipped bit.
 /// </summary>
-public static class WalRecordCodec
+internal static class WalRecordCodec
 {
     /// <summary>Bytes before the payload.</summary>
     public const int HeaderBytes = 34;
@@ -77,7 +77,6 @@ public static class WalRecordCodec
     /// Reads the record at the start of <paramref name="source"/>. The payload is a slice of it, not a copy.
     /// </summary>
     /// <param name="source">Bytes that begin with the record. More bytes may follow.</param>
-    /// <param name="record">The record.</param>
     /// <param name="encodedBytes">The record's size, including padding.</param>
     /// <param name="problem">Why the bytes are not a valid record; empty if they are.</param>
     /// <returns>Whether the bytes begin with a complete and undamaged record.</returns>

@@ -1,6 +1,6 @@
 using System.Text;
 using CsCheck;
-using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
@@ -127,7 +127,11 @@ public sealed class RangeCutTests
         var successor = Succeed(rig, kept);
 
         var commit = rig.Flushed(
-            successor.CommitAsync(new RangeCommit(rig.Work(id, id.Began, RangeRig.Put("a", "after lost")), [], Timestamp.Zero)).AsTask()
+            successor
+                .CommitAsync(
+                    new RangeCommit(rig.Work(id, id.Began, RangeRig.Put("a", "after lost")), [], Timestamp.Zero)
+                )
+                .AsTask()
         );
 
         Assert.Equal((ErrorCode.TransactionExpired, "kept"), (commit.Failure?.Code, Read(rig, successor, "a")));
