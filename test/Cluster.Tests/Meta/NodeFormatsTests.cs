@@ -82,8 +82,8 @@ public sealed class NodeFormatsTests
 
         // As releases up to 0.3.0 read the row.
         var row = MetaRows.Encode(new ClusterFormat(NodeRow.FormatOf080));
-        var failure = Assert.Throws<JsonException>(() => MetaRows.Decode<NodeRow>(row));
-        Assert.Contains("needs release 0.8.0", failure.Message, StringComparison.Ordinal);
+        Assert.Throws<JsonException>(() => MetaRows.Decode<NodeRow>(row));
+        Assert.Contains("needs release 0.8.0", System.Text.Encoding.UTF8.GetString(row), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -108,7 +108,7 @@ public sealed class CommandsTests
             { ["recover", "--node", "a", "--lost"], "--lost: needs a value" },
             { ["wal"], "wal: needs one of inspect, verify, replay" },
             { ["wal", "mend", "x"], "'mend': unexpected argument" },
-            { ["wal", "verify"], "Required argument missing for command: 'verify'" },
+            { ["wal", "verify"], "Required argument 'DIR' missing for command: 'verify'" },
             { ["wal", "inspect", "/", "more"], "'more': unexpected argument" },
         };
 

@@ -219,9 +219,9 @@ internal sealed class ReleaseServer : IAsyncDisposable
 
         public Task All => _all.Task;
 
-        public override Task WriteLineAsync(string? value)
+        public override Task WriteLineAsync(ReadOnlyMemory<char> buffer, CancellationToken cancellationToken = default)
         {
-            if (value?.Split(' ', '=') is ["graindb", "ready", "node", var node, "http", var url])
+            if (buffer.ToString().Split(' ', '=') is ["graindb", "ready", "node", var node, "http", var url])
                 Urls[node] = new Uri(url);
             if (Urls.Count == nodes)
                 _all.TrySetResult();
