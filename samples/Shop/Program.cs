@@ -10,8 +10,11 @@ if (builder.Configuration.GetValue<bool>("HasNode"))
             .AddReservations()
     );
 }
+else
+{
+    builder.Services.AddGrainDbClient("graindb");
+}
 
-builder.Services.AddGrainDbClient("graindb");
 builder.Services.AddSingleton<Store>();
 
 var app = builder.Build();

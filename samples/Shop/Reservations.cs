@@ -1,3 +1,4 @@
+using GrainDb.Client;
 using GrainDb.Server;
 
 namespace GrainDb.Shop;
@@ -25,18 +26,18 @@ internal static class Reservations
 
     private static async Task DefineAsync(IServiceProvider services, CancellationToken cancellationToken)
     {
-        var db = services.GetRequiredService<LocalDatabase>();
-        await db.WaitUntilReadyAsync(cancellationToken);
+        await services.GetRequiredService<LocalDatabase>().WaitUntilReadyAsync(cancellationToken);
+        var db = services.GetRequiredService<GrainDbClient>();
         await db.Sagas.DefineAsync(Saga, version: 1, Definition, cancellationToken);
     }
 }
 
 /// <summary>Takes an order's stock, and returns how much it took.</summary>
-internal sealed class HoldStock(LocalDatabase db) : TransactionalStep<Order, int>
+internal sealed class HoldStock(GrainDbClient db) : TransactionalStep<Order, int>
 {
-    private readonly LocalKeyspace<long> _stock = db.Keyspace<long>("default");
+    private readonly Keyspace<long> _stock = db.Keyspace<long>("default");
 
-    public override async Task<int> DoAsync(Order input, LocalTransaction txn, StepContext context)
+    public override async Task<int> DoAsync(Order input, Transaction txn, StepContext context)
     {
         var left = await LeftAsync(input, txn);
         if (left < input.Quantity)
@@ -45,19 +46,19 @@ internal sealed class HoldStock(LocalDatabase db) : TransactionalStep<Order, int
         return input.Quantity;
     }
 
-    public override async Task UndoAsync(Order input, int output, LocalTransaction txn, StepContext context) =>
+    public override async Task UndoAsync(Order input, int output, Transaction txn, StepContext context) =>
         await txn.PutAsync(_stock, Store.StockPrefix + input.Item, await LeftAsync(input, txn) + output);
 
-    private async Task<long> LeftAsync(Order order, LocalTransaction txn) =>
+    private async Task<long> LeftAsync(Order order, Transaction txn) =>
         (await txn.GetAsync(_stock, Store.StockPrefix + order.Item))?.Value ?? 0;
 }
 
 /// <summary>Stores a paid reservation as the order of its id.</summary>
-internal sealed class Sell(LocalDatabase db) : TransactionalStep<Order, string>
+internal sealed class Sell(GrainDbClient db) : TransactionalStep<Order, string>
 {
-    private readonly LocalKeyspace<Order> _orders = db.Keyspace<Order>("default");
+    private readonly Keyspace<Order> _orders = db.Keyspace<Order>("default");
 
-    public override async Task<string> DoAsync(Order input, LocalTransaction txn, StepContext context)
+    public override async Task<string> DoAsync(Order input, Transaction txn, StepContext context)
     {
         var key = Store.OrderPrefix + context.SagaId;
         if (await txn.GetAsync(_orders, key) is not null)
