@@ -19,7 +19,7 @@ MARKS = {'csharp': ('compile', 'skip'), 'bash': ('before', 'skip')}
 USING = re.compile(r'^using (?:static |\w+ = )?[\w.]+;.*$', re.M)
 LAST = re.compile(r'^await host\.\w+\(\); // the later examples go before this line$', re.M)
 DECLARATION = re.compile(
-    r'^(?:\[|(?:(?:public|internal|static|sealed|abstract|partial|readonly) )*'
+    r'^(?:\[\w|(?:(?:public|internal|static|sealed|abstract|partial|readonly) )*'
     r'(?:class|record|struct|interface|enum) )',
     re.M,
 )

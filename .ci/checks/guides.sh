@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # guides.sh [PAGE...]: runs the examples of each guide on an empty database, first its C# and then its shell commands.
+# The C# of some guides runs again in a silo, with the client of AddGrainDb in place of the one that the page makes.
 # It uses the projects of this checkout, and needs `dotnet build src/Silo` first.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -10,12 +11,16 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 
 pages=(
     src/Client/README.md
-    docs/{keys,transactions,consistency,queries,changes}.md
+    docs/{keys,transactions,consistency,queries,unique-values,changes}.md
     docs/{leases,sagas,saga-steps,eventual,regions,homes}.md
     src/{Orleans,EventSourcing,Server,DataProtection}/README.md
     docs/reference/{http,idempotency-keys,queries,sagas}.md
 )
 [ $# = 0 ] || pages=("$@")
+silo_pages=()
+for page in "${pages[@]}"; do
+    [[ $page != docs/@(keys|transactions|queries|unique-values|leases|changes).md ]] || silo_pages+=("$page")
+done
 
 take_ports 3 # further regions get the next ports
 database=http://127.0.0.1:$port
@@ -31,13 +36,21 @@ export PATH=$root/src/Silo/bin/Debug/net11.0:$PATH GRAINDB_ENDPOINT=$database
 name_of() { echo "page_${1//[^a-zA-Z0-9]/_}"; }
 
 build() { # one program for all pages, whose argument chooses the page
-    local page project
+    local page name project
     mkdir examples && cd examples
     for page in "${pages[@]}"; do python3 "$root/.ci/checks/guides.py" "$root/$page" "$(name_of "$page")"; done
-    sed -i "$addresses" page_*
     for page in "${pages[@]}"; do
         echo "if (args[0] == \"$page\") await Pages.$(name_of "$page").Example.RunAsync([]);"
     done >Program.cs
+    for page in "${silo_pages[@]}"; do
+        name=$(name_of "silo $page")
+        python3 "$root/.ci/checks/guides.py" "$root/$page" "$name"
+        sed -i 's/new GrainDbClient("[^"]*")/OwnSilo.Client/' "$name.cs"
+        grep -qF OwnSilo.Client "$name.cs" || fail "$page makes no client that the silo's could replace"
+        echo "if (args[0] == \"silo $page\") await OwnSilo.RunAsync(Pages.$name.Example.RunAsync);" >>Program.cs
+    done
+    cp "$root/.ci/checks/guides-silo.cs.txt" OwnSilo.cs
+    sed -i "$addresses" page_* OwnSilo.cs
     {
         echo '<Project Sdk="Microsoft.NET.Sdk.Web"><PropertyGroup>'
         echo '<TargetFramework>net11.0</TargetFramework><Nullable>enable</Nullable>'
@@ -65,6 +78,12 @@ has_printed() { # file: the program's output has the lines of the file, in their
     done 3<"$1" <"$scratch/program.log"
 }
 
+run_program() { # the C# of $page
+    timeout "$hanging_seconds" "$scratch/examples/bin/Debug/net11.0/examples" "$page" \
+        >"$scratch/program.log" 2>&1 </dev/null || fail "$page: the program failed"
+    has_printed "$scratch/examples/$(name_of "$page").prints"
+}
+
 run() { # the examples of $page
     local files options
     files=$scratch/examples/$(name_of "$page")
@@ -74,9 +93,7 @@ run() { # the examples of $page
     [ "${options[0]:-}" != --config ] || code_of "$page" json >"${options[1]}"
     restart_database graindb "${options[@]}"
     run_commands "$page" "$(<"$files.before")"
-    timeout "$hanging_seconds" "$scratch/examples/bin/Debug/net11.0/examples" "$page" \
-        >"$scratch/program.log" 2>&1 </dev/null || fail "$page: the program failed"
-    has_printed "$files.prints"
+    run_program
     run_commands "$page" "$(<"$files.after")"
     crash database
 }
@@ -86,4 +103,9 @@ for page in "${pages[@]}"; do
     echo "--- $page, after $SECONDS s"
     run
 done
-echo "${#pages[@]} passed, 0 failed"
+for page in "${silo_pages[@]/#/silo }"; do
+    echo "--- $page, after $SECONDS s"
+    cd "$(mktemp -d -p "$scratch")"
+    run_program
+done
+echo "$((${#pages[@]} + ${#silo_pages[@]})) passed, 0 failed"
