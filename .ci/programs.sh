@@ -86,6 +86,8 @@ confine_aspire() { # Aspire then reports to nobody, asks for no update, and find
     export ASPIRE_CLI_TELEMETRY_OPTOUT=true ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true DOTNET_CLI_TELEMETRY_OPTOUT=1
     export ASPIRE_VERSION_CHECK_DISABLED=true DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true
     export DOCKER_HOST=unix://$scratch/no-engine CONTAINER_HOST=unix://$scratch/no-engine
+    # An AppHost's build fetches Aspire's command line with dnx, which lies beside dotnet, but may lack a link.
+    PATH=$PATH:$(dirname "$(realpath "$(command -v dotnet)")")
 }
 
 start_apphost() { # command...: starts it with a home of its own, and sets $dashboard to the address of its dashboard
@@ -94,7 +96,8 @@ start_apphost() { # command...: starts it with a home of its own, and sets $dash
     dashboard=http://localhost:$port
     take_port
     mkdir -p "$scratch/home"
-    start apphost env HOME="$scratch/home" DOTNET_GENERATE_ASPNET_CERTIFICATE=false \
+    start apphost env HOME="$scratch/home" NUGET_PACKAGES="${NUGET_PACKAGES:-$HOME/.nuget/packages}" \
+        DOTNET_GENERATE_ASPNET_CERTIFICATE=false \
         ASPNETCORE_URLS="$dashboard" ASPIRE_DASHBOARD_OTLP_ENDPOINT_URL="http://localhost:$port" \
         ASPIRE_ALLOW_UNSECURED_TRANSPORT=true ASPIRE_DASHBOARD_UNSECURED_ALLOW_ANONYMOUS=true \
         OTEL_METRIC_EXPORT_INTERVAL=5000 Orleans__Endpoints__AdvertisedIPAddress=127.0.0.1 "$@"

@@ -209,7 +209,7 @@ mkdir -p "$scratch"/house/{AppHost,Silo} && cd "$scratch/house"
 confine_aspire
 take_port
 house=http://localhost:$port
-blocks GrainDb.Aspire.Hosting xml 'text ~ /AppHost.Sdk/' >AppHost/AppHost.csproj
+blocks GrainDb.Aspire.Hosting xml 'text ~ /Hosting.AppHost/' >AppHost/AppHost.csproj
 blocks GrainDb.Aspire.Hosting csharp 'text ~ /DistributedApplication/' | sed "s/5001/$port/" >AppHost/Program.cs
 blocks GrainDb.Aspire.Hosting xml 'text ~ /Sdk.Web/' >Silo/Silo.csproj
 blocks GrainDb.Aspire.Hosting csharp 'text ~ /WebApplication/' >Silo/Program.cs
@@ -225,7 +225,7 @@ done
 
 echo "--- its options and publishing, after $SECONDS s"
 cd "$scratch/house/AppHost"
-sed -i '/Aspire.Hosting.Orleans/{p;s/Orleans/Testing/}; /ProjectReference/d' AppHost.csproj
+sed -i '/Aspire.Hosting.Orleans/{p;s/Orleans/Testing/}' AppHost.csproj
 cp "$root/.ci/checks/aspire-program.cs.txt" Program.cs
 dotnet build -warnaserror -p:RestoreAdditionalProjectSources="$ARTIFACTS"
 take_port

@@ -9,7 +9,7 @@ var db = builder
     .WithDataDirectory(builder.Configuration["DataDirectory"] ?? "data");
 
 builder
-    .AddProject<Projects.Auction>("auction")
+    .AddDotnetProject("auction", "../Auction/Auction.csproj")
     .WithReference(db)
     .WaitFor(db)
     .WithReplicas(2)
