@@ -397,7 +397,7 @@ public sealed class GrainDbClient : IDisposable
     {
         var attempts = new TransactionAttempts<QualifiedKey>(
             options.UseClaims ? options.Claim ?? [] : null,
-            options.RetryFor,
+            Backend.IsOwnNode ? options.ChosenRetryFor ?? Backend.Timeout : options.RetryFor,
             static key => key.Keyspace,
             () => DelegatePace.Of(callersWork),
             Backend.Time

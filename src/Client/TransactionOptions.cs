@@ -22,10 +22,17 @@ public sealed class TransactionOptions
     public bool IsReadOnly { get; init; }
 
     /// <summary>
-    /// After this time a conflict is final, instead of another attempt. 30 s by default. The database ends each attempt
-    /// after 30 s.
+    /// After this time a conflict is final, instead of another attempt. 30 s by default. The client of a silo's own
+    /// node takes that node's timeout instead, so that a grain's caller learns of the conflict before its call times
+    /// out. The database ends each attempt after 30 s.
     /// </summary>
-    public TimeSpan RetryFor { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan RetryFor
+    {
+        get => ChosenRetryFor ?? TimeSpan.FromSeconds(30);
+        init => ChosenRetryFor = value;
+    }
+
+    internal TimeSpan? ChosenRetryFor { get; private init; }
 
     /// <summary>
     /// A session whose later reads see what the transaction wrote. By default that of the first keyspace in the

@@ -117,7 +117,8 @@ internal static class Commands
         )
             return $"{early.Option.Name}: must not stand before {command.Command.Name}";
         if (command.Command.Action is null)
-            return $"{command.Command.Name}: needs one of {string.Join(", ", command.Command.Subcommands.Select(below => below.Name))}";
+            return $"{command.Command.Name}: needs one of "
+                + string.Join(", ", command.Command.Subcommands.Select(below => below.Name));
         return parsed.Errors is [var error, ..] ? error.Message.TrimEnd('.') : null;
     }
 

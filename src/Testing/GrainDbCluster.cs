@@ -554,8 +554,8 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Calls the application's <see cref="Server.GrainDbOptions.OnLost"/>. This comes last, because Orleans' test host adds a
-    /// handler of fatal errors after the application's code. A killed process reports nothing.
+    /// Calls the application's <see cref="Server.GrainDbOptions.OnLost"/>. This comes last, because Orleans' test host
+    /// adds a handler of fatal errors after the application's code. A killed process reports nothing.
     /// </summary>
     private static void ReportLoss(IServiceCollection services)
     {

@@ -11,7 +11,8 @@ namespace GrainDb.Api.OpenApi;
 
 /// <summary>
 /// Serves <c>docs/openapi.json</c>, which <c>test/Api.Tests</c> generates from the routes. No host generates it,
-/// because a process has only one version of <c>Microsoft.OpenApi</c>, and the user's program must be free to choose it.
+/// because a process has only one version of <c>Microsoft.OpenApi</c>, and the user's program must be free to choose
+/// it.
 /// </summary>
 internal static class StoredDocument
 {

@@ -3,7 +3,9 @@ using GrainDb.Client.Wire;
 
 namespace GrainDb.Client.Remote;
 
-/// <summary>Directs the requests of a transaction to the endpoint that began it, and keeps it alive. Thread-safe.</summary>
+/// <summary>
+/// Directs the requests of a transaction to the endpoint that began it, and keeps it alive. Thread-safe.
+/// </summary>
 internal sealed class TransactionLink : IDisposable
 {
     /// <summary>A third of the time after which a node gives up an idle transaction.</summary>

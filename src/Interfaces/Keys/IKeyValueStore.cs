@@ -44,7 +44,9 @@ public interface IKeyValueStore
         CancellationToken cancellationToken
     );
 
-    /// <summary>Reads a key linearizably if this node leads it and need not wait. It keeps no reference to the key.</summary>
+    /// <summary>
+    /// Reads a key linearizably if this node leads it and need not wait. It keeps no reference to the key.
+    /// </summary>
     /// <returns>Never a failure; null if only <see cref="ReadAsync"/> can tell.</returns>
     ReadResult? TryRead(string keyspace, ReadOnlyMemory<byte> key);
 

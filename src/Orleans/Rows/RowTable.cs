@@ -185,7 +185,8 @@ internal sealed class RowTable
             ? GrainDbStorageException
                 .Of(exception)
                 .About(
-                    "A keyspace that this host has used is gone. Restore the database, or restart all silos to begin anew"
+                    "A keyspace that this host has used is gone. "
+                        + "Restore the database, or restart all silos to begin anew"
                 )
             : GrainDbStorageException.Of(exception);
 

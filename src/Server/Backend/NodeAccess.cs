@@ -87,7 +87,9 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
         CancellationToken cancellationToken
     ) => Task.Run(() => CallHereAsync(call, attempt, cancellationToken).AsTask(), cancellationToken);
 
-    /// <summary>The same on the caller's thread, for the read of a key, which does no work that others wait for.</summary>
+    /// <summary>
+    /// The same on the caller's thread, for the read of a key, which does no work that others wait for.
+    /// </summary>
     public ValueTask<T> CallHereAsync<T>(
         NodeCall call,
         Func<TimeSpan, ValueTask<T>> attempt,

@@ -123,7 +123,7 @@ internal sealed class StepRunner(
                     context.CancellationToken
                 );
             },
-            new() { Isolation = Isolation.Serializable, RetryFor = db.Backend.Timeout },
+            new() { Isolation = Isolation.Serializable },
             context.CancellationToken
         );
     }

@@ -82,7 +82,9 @@ internal sealed record TransactionPlan(
 /// <param name="Version">Null if a check failed.</param>
 /// <param name="FailedChecks">Their places in the plan.</param>
 /// <param name="Reads">A row for each read, or null if its key does not exist.</param>
-/// <param name="Writes">After a commit, for each write: whether a deletion found its key, or an increment's sum.</param>
+/// <param name="Writes">
+/// After a commit, for each write: whether a deletion found its key, or an increment's sum.
+/// </param>
 internal sealed record TransactionReply(
     string? Version,
     IEnumerable<int> FailedChecks,

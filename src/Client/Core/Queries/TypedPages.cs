@@ -6,8 +6,8 @@ namespace GrainDb.Client.Core.Queries;
 /// <summary>
 /// Completes the condition of a typed query when a page is read. It adds the <see cref="ClockReadings"/>, and leaves
 /// out the values that a read refuses for not being objects.
-/// The cursors of a completed condition have a mark. Clients of 0.7.0 continue a cursor without it with the condition as
-/// it was written, and the database would refuse that.
+/// The cursors of a completed condition have a mark. Clients of 0.7.0 continue a cursor without it with the condition
+/// as it was written, and the database would refuse that.
 /// </summary>
 internal static class TypedPages
 {

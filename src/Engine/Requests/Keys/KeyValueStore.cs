@@ -180,7 +180,9 @@ internal sealed class KeyValueStore(
     private static RangeRead RequestOf(KeyRoute route, Timestamp asOf, ReadConsistency consistency) =>
         new(route.RoutingKey, asOf, route.Range!.Generation) { Consistency = consistency };
 
-    /// <summary>A leader that can answer at once is the freshest and nearest replica of all, whatever is asked for.</summary>
+    /// <summary>
+    /// A leader that can answer at once is the freshest and nearest replica of all, whatever is asked for.
+    /// </summary>
     private ReadResult? TryRead(string keyspace, ReadOnlyMemory<byte> key, Timestamp asOf, ReadConsistency consistency)
     {
         var timing = router.Profiler.Begin(RangeRole.Leader, nameof(IKeyRange.ReadAsync));

@@ -2,7 +2,7 @@ using System.Runtime.ExceptionServices;
 using GrainDb.Client;
 using GrainDb.Client.Core;
 
-namespace GrainDb.Providers.Exceptions;
+namespace GrainDb.Providers.Surrogates;
 
 /// <summary>
 /// Lets the client's exceptions reach the caller of a grain with all their members. Orleans sends only exceptions that
