@@ -435,9 +435,9 @@ internal sealed class Transport : IDisposable
     private static Failure Explain(Endpoints.Endpoint endpoint, Exception exception) =>
         exception switch
         {
-            HttpRequestException { InnerException: UntrustedCertificateException refused } => Failure.Untrusted(
-                $"The certificate of {endpoint} is not trusted. {refused.Message}"
-            ),
+            // SslStream wraps what the check of a certificate throws.
+            HttpRequestException when exception.GetBaseException() is UntrustedCertificateException refused =>
+                Failure.Untrusted($"The certificate of {endpoint} is not trusted. {refused.Message}"),
             HttpRequestException
             {
                 HttpRequestError: HttpRequestError.ConnectionError
