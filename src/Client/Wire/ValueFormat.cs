@@ -65,7 +65,11 @@ internal sealed class BlobFormat : ValueFormat<Blob>
 
     public override bool KeepsBytes => true;
 
-    public override Blob Write(Blob value) => value;
+    /// <summary>Refuses a media type that no header could carry, so that both hosts throw the same.</summary>
+    public override Blob Write(Blob value) =>
+        value.MediaType.AsSpan().ContainsAnyExceptInRange(' ', '~')
+            ? throw new ArgumentException("The media type has characters other than printable ASCII.", nameof(value))
+            : value;
 
     public override Blob Read(Blob stored) => stored;
 }
