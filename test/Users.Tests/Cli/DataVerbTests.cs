@@ -201,7 +201,7 @@ public sealed class DataVerbTests(CliCluster fixture)
 
     [Theory]
     [InlineData(2, "Unknown option '--if-absnet'", "put typo --if-absnet")]
-    [InlineData(2, "Required argument missing", "get")]
+    [InlineData(2, "Required argument 'KEY' missing", "get")]
     [InlineData(2, "standard input is empty", "put typo")]
     [InlineData(2, "--ttl is '5'", "put typo a --ttl 5")]
     [InlineData(2, "Required argument missing", "put typo a --ttl")]

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using GrainDb.Server;
+using GrainDb.Client;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cli.Tests;
@@ -65,7 +65,7 @@ public sealed class JsonTextTests(CliCluster fixture)
     {
         var (key, file) = ($"marked/{encoding}/", Save($"[\"{Name}\"]\r\n", encoding));
         var remote = fixture.Client.Keyspace<string[]>("default");
-        var local = fixture.Cluster.Nodes[0].Services.GetRequiredService<LocalDatabase>().Keyspace<string[]>("default");
+        var local = fixture.Cluster.Nodes[0].Services.GetRequiredService<GrainDbClient>().Keyspace<string[]>("default");
 
         var put = await (_user with { Input = file }).SucceedsAsync("put", key);
 

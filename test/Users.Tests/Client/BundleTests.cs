@@ -1,5 +1,6 @@
 using System.Net;
 using GrainDb.Client.Http;
+using GrainDb.Client.Remote;
 using GrainDb.Shared.Bundles;
 
 namespace GrainDb.Client.Tests;
@@ -56,7 +57,7 @@ public sealed class BundleTests : IDisposable
     }
 
     [Fact]
-    public async Task Transactions_travel_in_bundles_once_a_begin_has_allowed_it()
+    public async Task Transactions_travel_in_bundles()
     {
         await _client.TransactAsync(txn => txn.PutAsync(_keys, _key, "1"), null, Ending);
         var read = await _client.TransactAsync(txn => txn.GetAsync(_keys, _key), null, Ending);
@@ -65,7 +66,7 @@ public sealed class BundleTests : IDisposable
         );
 
         Assert.Equal("1", read!.Value.Text);
-        Assert.Equal([false, true, true, true, true, true, true], Shared);
+        Assert.Equal(Enumerable.Repeat(true, 7), Shared);
     }
 
     [Fact]
@@ -157,7 +158,7 @@ public sealed class BundleTests : IDisposable
 
         _handler.Around = (_, _) => _never.Task;
         var hurried = new Keyspace<Blob>(
-            _client.Transport.Within(TimeSpan.FromMilliseconds(1)),
+            new HttpBackend(_client.Transport.Within(TimeSpan.FromMilliseconds(1))),
             "default",
             _keys.Format
         );

@@ -1,5 +1,6 @@
 using System.Net;
 using GrainDb.Client.Caching;
+using GrainDb.Client.Core;
 using GrainDb.Client.Http;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Time.Testing;

@@ -91,25 +91,6 @@ public sealed class ClaimTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_of_the_last_release_gets_no_shared_key_and_no_new_member()
-    {
-        Intercept = async (_, send) =>
-        {
-            var answer = await send();
-            var text = await answer.Content.ReadAsStringAsync(Ending);
-            if (text.Contains("takesClaimOptions", StringComparison.Ordinal))
-                answer.Content = new StringContent(
-                    text.Replace("takesClaimOptions", "other", StringComparison.Ordinal)
-                );
-            return answer;
-        };
-
-        await LoseOnceAsync(new() { Isolation = Isolation.Serializable }, writes: $"{_key}/order");
-
-        Assert.Equal("""{"isolation":"serializable","readOnly":false,"claim":[]}""", _begins.Last().GetRawText());
-    }
-
-    [Fact]
     public async Task Without_claims_neither_the_client_nor_its_node_queues()
     {
         await LoseOnceAsync(new() { UseClaims = false, Claim = [new("default", _key)] }, writes: _key);

@@ -1,13 +1,14 @@
 using System.Text;
 using GrainDb.Client.Tests;
 using GrainDb.Server;
+using Microsoft.Extensions.DependencyInjection;
 
 [assembly: AssemblyFixture(typeof(ClusterFixture))]
 
 namespace GrainDb.Client.Tests;
 
 /// <summary>One cluster for all tests that kill no node. Each of them uses keys of its own.</summary>
-public sealed class ClusterFixture : IAsyncLifetime
+public class ClusterFixture : IAsyncLifetime
 {
     /// <summary>The longest limit, because a busy machine can stand still for more than ten seconds.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -15,6 +16,9 @@ public sealed class ClusterFixture : IAsyncLifetime
     public GrainDbCluster Cluster { get; private set; } = null!;
 
     public GrainDbClient Client { get; private set; } = null!;
+
+    /// <summary>The client that the grains of the first node get.</summary>
+    public GrainDbClient InNode => Cluster.Nodes[0].Services.GetRequiredService<GrainDbClient>();
 
     /// <summary>Options for a client of all nodes.</summary>
     public static GrainDbClientOptions OptionsFor(GrainDbCluster cluster) =>
@@ -31,7 +35,7 @@ public sealed class ClusterFixture : IAsyncLifetime
             new() { Patience = Hanging.Limit, ConfigureNode = silo => silo.AddGrainDb(node => node.Timeout = Timeout) }
         );
         Cluster.Nodes[0].Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
-        Client = new GrainDbClient(OptionsFor(Cluster));
+        Client = Connect();
         await Client.CreateKeyspaceAsync("carts", KeyspaceKind.Siblings);
         await Client.CreateKeyspaceAsync("hits", KeyspaceKind.Counters);
         await Client.CreateKeyspaceAsync("tags", KeyspaceKind.Sets);
@@ -49,6 +53,7 @@ public sealed class ClusterFixture : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         Client?.Dispose(); // null if the cluster did not start
         if (Cluster is not null)
             await Cluster.DisposeAsync();
@@ -80,4 +85,16 @@ public sealed class ClusterFixture : IAsyncLifetime
         using var response = await Cluster.Nodes[0].Http.PutAsync(new Uri(path, UriKind.Relative), body);
         Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
     }
+
+    protected virtual GrainDbClient Connect() => new(OptionsFor(Cluster));
+}
+
+/// <summary>
+/// A second cluster, whose <see cref="ClusterFixture.Client"/> is that of a node. A class of tests runs on both hosts
+/// through two subclasses: <c>InSilo</c> with this fixture, and <c>OverHttp</c>, which also has what only HTTP offers.
+/// </summary>
+[CollectionDefinition(nameof(SiloFixture))]
+public sealed class SiloFixture : ClusterFixture, ICollectionFixture<SiloFixture>
+{
+    protected override GrainDbClient Connect() => InNode;
 }

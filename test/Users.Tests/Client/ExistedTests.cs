@@ -4,12 +4,14 @@ using System.Text.Json;
 namespace GrainDb.Client.Tests;
 
 /// <summary>Every way to delete tells whether the key existed, and the delete of an absent key is no change.</summary>
-public sealed class ExistedTests(ClusterFixture fixture)
+public abstract class ExistedTests(ClusterFixture fixture)
 {
     private readonly GrainDbClient _db = fixture.Client;
     private readonly Keyspace<Blob> _texts = fixture.Client.Keyspace("default");
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
+
+    private ClusterFixture Fixture => fixture;
 
     [Theory]
     [InlineData("client")]
@@ -34,54 +36,6 @@ public sealed class ExistedTests(ClusterFixture fixture)
         Assert.Empty(await _texts.HistoryAsync(prefix + "absent", Ending).ToListAsync(Ending));
         var history = await _texts.HistoryAsync(prefix + "key", Ending).ToListAsync(Ending);
         Assert.Equal([changes[0].Version, put], history.Select(version => version.Version));
-    }
-
-    [Theory]
-    [InlineData("client")]
-    [InlineData("header")]
-    [InlineData("batch")]
-    public async Task The_delete_of_an_eventual_key_tells_whether_it_existed(string way)
-    {
-        var key = $"existed/{way}";
-        Assert.False(await DeleteAsync(way, "carts", key));
-        await _db.EventualKeyspace("carts").At(EventualLevel.All).PutAsync(key, "1", null, cancellationToken: Ending);
-
-        Assert.True(await DeleteAsync(way, "carts", key));
-        Assert.Empty((await _db.EventualKeyspace("carts").GetAsync(key, Ending)).Values);
-    }
-
-    [Fact]
-    public async Task The_delete_of_a_counter_tells_whether_it_existed()
-    {
-        var hits = _db.Counters("hits");
-        await hits.IncrementAsync("existed", cancellationToken: Ending);
-
-        Assert.True(await hits.DeleteIfExistsAsync("existed", Ending));
-        Assert.False(await hits.DeleteIfExistsAsync("existed", Ending));
-    }
-
-    [Theory]
-    [InlineData("default")]
-    [InlineData("second")]
-    public async Task A_repeated_transaction_tells_the_same_of_deletes_and_expiries(string other)
-    {
-        await fixture.SecondKeyspaceAsync();
-        var key = $"existed/repeated/{other}";
-        await _texts.PutAsync(key, "1", TimeSpan.FromHours(1), Ending);
-        var request = $$$"""
-            {"reads":[{"keyspace":"default","key":"{{{key}}}"}],
-             "writes":[{"delete":{"keyspace":"default","key":"{{{key}}}"}},
-                       {"delete":{"keyspace":"{{{other}}}","key":"existed/never"}}]}
-            """;
-
-        var first = await fixture.PostAsync("/v1/transact", request, idempotencyKey: key);
-
-        using var answer = JsonDocument.Parse(first);
-        var results = answer.RootElement.GetProperty("results");
-        Assert.True(results[0].TryGetProperty("expiresAt", out _));
-        Assert.True(results[1].GetProperty("existed").GetBoolean());
-        Assert.False(results[2].GetProperty("existed").GetBoolean());
-        Assert.Equal(first, await fixture.PostAsync("/v1/transact", request, idempotencyKey: key));
     }
 
     private async Task<bool> DeleteAsync(string way, string keyspace, string key)
@@ -126,5 +80,61 @@ public sealed class ExistedTests(ClusterFixture fixture)
         using var response = await fixture.Cluster.Nodes[0].Http.DeleteAsync(new Uri(path, UriKind.Relative), Ending);
         Assert.Equal(HttpStatusCode.NoContent, response.StatusCode);
         return bool.Parse(Assert.Single(response.Headers.GetValues("GrainDb-Existed")));
+    }
+
+    [Collection(nameof(SiloFixture))]
+    public sealed class InSilo(SiloFixture silos) : ExistedTests(silos);
+
+    public sealed class OverHttp(ClusterFixture cluster) : ExistedTests(cluster)
+    {
+        [Theory]
+        [InlineData("client")]
+        [InlineData("header")]
+        [InlineData("batch")]
+        public async Task The_delete_of_an_eventual_key_tells_whether_it_existed(string way)
+        {
+            var key = $"existed/{way}";
+            Assert.False(await DeleteAsync(way, "carts", key));
+            await _db.EventualKeyspace("carts")
+                .At(EventualLevel.All)
+                .PutAsync(key, "1", null, cancellationToken: Ending);
+
+            Assert.True(await DeleteAsync(way, "carts", key));
+            Assert.Empty((await _db.EventualKeyspace("carts").GetAsync(key, Ending)).Values);
+        }
+
+        [Fact]
+        public async Task The_delete_of_a_counter_tells_whether_it_existed()
+        {
+            var hits = _db.Counters("hits");
+            await hits.IncrementAsync("existed", cancellationToken: Ending);
+
+            Assert.True(await hits.DeleteIfExistsAsync("existed", Ending));
+            Assert.False(await hits.DeleteIfExistsAsync("existed", Ending));
+        }
+
+        [Theory]
+        [InlineData("default")]
+        [InlineData("second")]
+        public async Task A_repeated_transaction_tells_the_same_of_deletes_and_expiries(string other)
+        {
+            await Fixture.SecondKeyspaceAsync();
+            var key = $"existed/repeated/{other}";
+            await _texts.PutAsync(key, "1", TimeSpan.FromHours(1), Ending);
+            var request = $$$"""
+                {"reads":[{"keyspace":"default","key":"{{{key}}}"}],
+                 "writes":[{"delete":{"keyspace":"default","key":"{{{key}}}"}},
+                           {"delete":{"keyspace":"{{{other}}}","key":"existed/never"}}]}
+                """;
+
+            var first = await Fixture.PostAsync("/v1/transact", request, idempotencyKey: key);
+
+            using var answer = JsonDocument.Parse(first);
+            var results = answer.RootElement.GetProperty("results");
+            Assert.True(results[0].TryGetProperty("expiresAt", out _));
+            Assert.True(results[1].GetProperty("existed").GetBoolean());
+            Assert.False(results[2].GetProperty("existed").GetBoolean());
+            Assert.Equal(first, await Fixture.PostAsync("/v1/transact", request, idempotencyKey: key));
+        }
     }
 }

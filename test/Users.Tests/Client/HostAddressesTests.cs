@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using GrainDb.Client.Core;
 using GrainDb.Client.Http;
 using GrainDb.Shared;
 using Microsoft.Extensions.Time.Testing;

@@ -1,5 +1,6 @@
 using System.Net;
 using GrainDb.Client.Http;
+using GrainDb.Client.Remote;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;
@@ -115,38 +116,6 @@ public sealed class KeptWritesTests : IDisposable
         await _client.TransactAsync(txn => txn.PutAsync(_keys, _key, "once"), null, Ending);
 
         Assert.Equal(("txn commit commit", "once"), (Requests, await ValueAsync()));
-    }
-
-    [Theory]
-    [InlineData("invalid_request")]
-    [InlineData("route_not_found")]
-    public async Task A_node_that_knows_no_claims_gets_the_released_requests(string code)
-    {
-        _handler.Around = async (request, send) =>
-        {
-            if ((await request.Content!.ReadAsStringAsync(Ending)).Contains("claim", StringComparison.Ordinal))
-                return new(HttpStatusCode.BadRequest)
-                {
-                    Content = new StringContent(
-                        $$"""{"code":"{{code}}","outcome":"notApplied"}""",
-                        null,
-                        "application/problem+json"
-                    ),
-                };
-            var answer = await send();
-            var text = await answer.Content.ReadAsStringAsync(Ending);
-            answer.Content = new StringContent(text.Replace("takesWrites", "other", StringComparison.Ordinal));
-            return answer;
-        };
-
-        for (var i = 0; i < 2; i++)
-            await _client.TransactAsync(
-                txn => txn.PutAsync(_keys, _key, "v"),
-                new() { Claim = [new("default", _key)] },
-                Ending
-            );
-
-        Assert.Equal("txn txn key commit txn key commit", Requests);
     }
 
     [Fact]

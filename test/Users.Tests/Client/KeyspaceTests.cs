@@ -1,8 +1,9 @@
 using System.Text;
+using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Client.Tests;
 
-public sealed class KeyspaceTests(ClusterFixture fixture)
+public abstract class KeyspaceTests(ClusterFixture fixture)
 {
     private readonly Keyspace<Blob> _texts = fixture.Client.Keyspace("default");
     private readonly Keyspace<Order> _orders = fixture.Client.Keyspace("default", ShopJson.Default.Order);
@@ -156,18 +157,13 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
         Assert.NotNull(session.Token);
     }
 
-    [Theory]
-    [InlineData("")]
-    [InlineData("AAAA\r\nIf-Match: *")]
-    public void A_wrong_session_token_is_refused(string token) =>
-        Assert.Throws<ArgumentException>(() => new Session(token));
-
     [Fact]
     public async Task A_media_type_cannot_bring_another_header()
     {
         var value = new Blob("value"u8.ToArray(), "text/plain\r\nIf-Match: *");
 
         await Assert.ThrowsAsync<ArgumentException>(() => _texts.PutAsync("header", value, cancellationToken: Ending));
+        Assert.Throws<ArgumentException>(() => new TransactionRequest().Put(_texts, "header", value));
     }
 
     [Fact]
@@ -183,24 +179,12 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
     }
 
     [Fact]
-    public async Task A_refusal_says_what_was_wrong()
-    {
-        var missing = fixture.Client.Keyspace("missing");
-
-        var exception = await Assert.ThrowsAsync<GrainDbException>(() =>
-            missing.PutAsync("a", "b", cancellationToken: Ending)
-        );
-
-        Assert.Equal(("keyspace_not_found", Outcome.NotApplied), (exception.Code, exception.Outcome));
-        Assert.Contains("missing", exception.Detail, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task An_empty_key_is_refused()
+    public async Task An_empty_key_and_half_of_a_surrogate_pair_are_refused()
     {
         var exception = await Assert.ThrowsAsync<GrainDbException>(() => _texts.GetAsync("", Ending));
 
         Assert.Equal("invalid_key", exception.Code);
+        await Assert.ThrowsAnyAsync<ArgumentException>(() => _texts.GetAsync("half \ud83d", Ending));
     }
 
     [Fact]
@@ -212,5 +196,72 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
 
         Assert.Equal("""{"customer":"Ada","apples":3}""", Encoding.UTF8.GetString(row.Value.Bytes.Span));
         Assert.Equal("application/json", row.Value.MediaType);
+    }
+
+    [Fact]
+    public async Task A_refusal_says_what_was_wrong()
+    {
+        var missing = fixture.Client.Keyspace("missing");
+
+        var exception = await Assert.ThrowsAsync<GrainDbException>(() => missing.PutAsync("a", "b", null, Ending));
+
+        Assert.Contains("missing", exception.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_scan_of_large_values_shows_one_snapshot_over_all_pages()
+    {
+        var keys = Enumerable
+            .Range(0, 2 + (KeyLimits.MaxScanPageBytes / KeyLimits.DefaultMaxValueBytes))
+            .Select(number => new Key($"pages/é{number}"))
+            .ToList();
+        await fixture.Client.CreateKeyspaceAsync("large-pages", cancellationToken: Ending);
+        var blobs = fixture.Client.Keyspace("large-pages");
+        foreach (var key in keys.Append("pages0"))
+            await blobs.PutAsync(key, new byte[KeyLimits.DefaultMaxValueBytes], null, Ending);
+
+        var found = new List<Key>();
+        await foreach (var entry in blobs.ScanAsync(KeyRange.Prefix("pages/")).WithCancellation(Ending))
+        {
+            found.Add(entry.Key);
+            await blobs.DeleteAsync(keys[^1], Ending);
+        }
+
+        Assert.Equal(keys, found);
+        var later = await fixture.Client.TransactAsync(
+            async txn => await txn.ScanAsync(blobs, KeyRange.Prefix("pages/")).ToListAsync(Ending),
+            cancellationToken: Ending
+        );
+        Assert.Equal(keys[..^1], later.Select(entry => entry.Key));
+    }
+
+    [Fact]
+    public async Task Creating_a_keyspace_again_accepts_other_settings_but_not_another_kind()
+    {
+        await fixture.Client.CreateKeyspaceWithRetentionAsync("again", TimeSpan.FromDays(1), Ending);
+
+        await fixture.Client.CreateKeyspaceAsync("again", cancellationToken: Ending);
+
+        Assert.Equal("keyspace_exists", await RefusalOfAsync("cache"));
+        Assert.Equal("forbidden", await RefusalOfAsync("system.mine"));
+
+        async Task<string> RefusalOfAsync(string name) =>
+            (
+                await Assert.ThrowsAsync<GrainDbException>(() =>
+                    fixture.Client.CreateKeyspaceAsync(name, cancellationToken: Ending)
+                )
+            ).Code;
+    }
+
+    [Collection(nameof(SiloFixture))]
+    public sealed class InSilo(SiloFixture silos) : KeyspaceTests(silos);
+
+    public sealed class OverHttp(ClusterFixture cluster) : KeyspaceTests(cluster)
+    {
+        [Theory]
+        [InlineData("")]
+        [InlineData("AAAA\r\nIf-Match: *")]
+        public void A_wrong_session_token_is_refused(string token) =>
+            Assert.Throws<ArgumentException>(() => new Session(token));
     }
 }

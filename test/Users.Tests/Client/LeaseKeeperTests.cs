@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using GrainDb.Client.Core;
 using GrainDb.Client.Core.Leasing;
 using Microsoft.Extensions.Time.Testing;
 
@@ -9,7 +10,7 @@ public sealed class LeaseKeeperTests
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
-    private static readonly LockKey LockedKey = new("locks", "job"u8.ToArray());
+    private static readonly QualifiedKey LockedKey = new("locks", "job");
 
     private readonly Script _script = new();
 
@@ -86,7 +87,7 @@ public sealed class LeaseKeeperTests
     [Fact]
     public async Task An_end_that_fails_in_an_outage_is_repeated_in_the_background()
     {
-        _script.Failures = FailureKind.Temporary;
+        _script.IsEndTemporarilyRefused = true;
         var lease = await GrantAsync();
         await _script.Clock.NextTimerAsync();
 
@@ -186,18 +187,18 @@ public sealed class LeaseKeeperTests
 
         public CancellationToken Closed => CancellationToken.None;
 
-        public FailureKind Failures { get; set; } = FailureKind.Final;
+        public bool IsEndTemporarilyRefused { get; set; }
 
-        public LockKey? GrantedFor { get; private set; }
+        public QualifiedKey? GrantedFor { get; private set; }
 
-        public (LockKey Key, long Token)? Checked { get; set; }
+        public (QualifiedKey Key, long Token)? Checked { get; set; }
 
         public int Ends { get; private set; }
 
         public Task<TaskCompletionSource<Renewal>> NextRenewalAsync() =>
             _renewals.Reader.ReadAsync(Ending).AsTask().WaitAsync(Hanging.Limit, Ending);
 
-        public Task<string> GrantAsync(TimeSpan ttl, LockKey? key, CancellationToken cancellationToken)
+        public Task<string> GrantAsync(TimeSpan ttl, QualifiedKey? key, CancellationToken cancellationToken)
         {
             GrantedFor = key;
             Clock.Advance(GrantTakes);
@@ -213,7 +214,7 @@ public sealed class LeaseKeeperTests
 
         public Task<Renewal> TryRenewLockAsync(
             string id,
-            LockKey key,
+            QualifiedKey key,
             long token,
             TimeSpan limit,
             CancellationToken cancellationToken
@@ -226,9 +227,12 @@ public sealed class LeaseKeeperTests
         public Task EndAsync(string id, CancellationToken cancellationToken)
         {
             Ends++;
-            throw new IOException("The database is down.");
+            throw new GrainDbException(
+                Failure.Unreachable("It is down.") with
+                {
+                    IsTemporary = IsEndTemporarilyRefused,
+                }
+            );
         }
-
-        public FailureKind Classify(Exception exception) => Failures;
     }
 }

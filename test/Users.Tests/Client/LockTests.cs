@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
+using GrainDb.Client.Core;
 using GrainDb.Client.Core.Leasing;
 using GrainDb.Client.Http;
 using GrainDb.Client.Remote;
@@ -8,7 +9,7 @@ using GrainDb.Client.Remote;
 namespace GrainDb.Client.Tests;
 
 /// <summary>Leases, locks and leaders on a cluster. Their ttl is so long that no lease ends by itself.</summary>
-public sealed class LockTests(ClusterFixture fixture)
+public abstract class LockTests(ClusterFixture fixture)
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromHours(1);
     private static readonly TransactionOptions Serializable = new() { Isolation = Isolation.Serializable };
@@ -27,13 +28,19 @@ public sealed class LockTests(ClusterFixture fixture)
         await leased.PutAsync("leased/put", "1", cancellationToken: Ending);
         await leased.TryAddAsync("leased/added", "1", cancellationToken: Ending);
         await leased.TryUpdateAsync("leased/updated", "2", version, cancellationToken: Ending);
-        await leased.UpdateAsync("leased/changed", _ => "1", cancellationToken: Ending);
+        var changed = await leased.UpdateAsync("leased/changed", _ => "1", cancellationToken: Ending);
         await leased.PutManyAsync([("leased/many", "1")], cancellationToken: Ending);
         await _db.TransactAsync(
             new TransactionRequest().Put(leased, "leased/request", "1").Put(_keys, "leased/stays", "1"),
             Ending
         );
-        Assert.Equal(7, await _keys.ScanAsync(KeyRange.Prefix("leased/")).CountAsync(Ending));
+        var rows = await _keys.ScanAsync(KeyRange.Prefix("leased/")).ToListAsync(Ending);
+        Assert.NotNull(changed.LeaseDigest);
+        Assert.Equal(changed.LeaseDigest, (await _keys.GetAsync("leased/put", Ending))!.LeaseDigest);
+        Assert.Equal(
+            [.. Enumerable.Repeat(changed.LeaseDigest, 5), null, changed.LeaseDigest],
+            rows.Select(row => row.LeaseDigest)
+        );
 
         await lease.DisposeAsync();
 
@@ -68,60 +75,12 @@ public sealed class LockTests(ClusterFixture fixture)
     public async Task A_renewal_tells_a_live_lease_from_one_that_somebody_has_ended()
     {
         await using var lease = await _db.GrantLeaseAsync(Ttl, Ending);
-        using var transport = Connect(new Wire());
-        var calls = new HttpLeases(transport);
+        var calls = _db.Backend.Leases;
         Assert.Equal(Renewal.Renewed, await calls.TryRenewAsync(lease.Id, Ttl, Ending));
 
         await calls.EndAsync(lease.Id, Ending);
 
         Assert.Equal(Renewal.Ended, await calls.TryRenewAsync(lease.Id, Ttl, Ending));
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task The_renewal_of_a_lock_notices_a_put_and_a_delete_of_its_key(bool isUnread)
-    {
-        var wire = new Wire { HidesLockKeys = isUnread };
-        using var transport = Connect(wire);
-        var (calls, key) = (new HttpLeases(transport), new Key($"renewed/{isUnread} &+ä"));
-        var id = await calls.GrantAsync(Ttl, new("default", key.Bytes), Ending);
-        var token = LockHandle.TokenOf(await _keys.WithLease(id).PutAsync(key, "me", cancellationToken: Ending));
-
-        Assert.Equal(Renewal.Renewed, await RenewAsync());
-        await _keys.PutAsync(key, "me", cancellationToken: Ending);
-        Assert.Equal(Renewal.LockGone, await RenewAsync());
-        await _keys.DeleteAsync(key, Ending);
-        Assert.Equal(Renewal.LockGone, await RenewAsync());
-        await calls.EndAsync(id, Ending);
-        Assert.Equal(Renewal.Ended, await RenewAsync());
-
-        // A read would take from the rate of the API key.
-        Assert.Equal(isUnread, wire.Answered.Contains("GET kv", StringComparer.Ordinal));
-
-        Task<Renewal> RenewAsync() => calls.TryRenewLockAsync(id, new("default", key.Bytes), token, Ttl, Ending);
-    }
-
-    [Fact]
-    public async Task A_waiter_follows_the_feed_of_its_key_alone_and_gets_a_higher_token()
-    {
-        var wire = new Wire();
-        using var other = new GrainDbClient(Connect(wire));
-        var first = await _keys.LockAsync("wait", "no number", Ttl, Ending);
-        await _keys.PutAsync("wait/longer", "1", cancellationToken: Ending);
-
-        var waiting = other.Keyspace("default", ShopJson.Default.Int64).LockAsync("wait", 2, Ttl, Ending);
-        await wire.Watching.WaitAsync(Hanging.Limit, Ending);
-        await _keys.DeleteAsync("wait/longer", Ending);
-        await first.DisposeAsync();
-
-        await using var second = await waiting.WaitAsync(Hanging.Limit, Ending);
-        Assert.True(second.Token > first.Token);
-        Assert.Equal($"{second.Token:x16}", (await _keys.GetAsync("wait", Ending))!.Version);
-        Assert.Equal(
-            ["POST leases", "PUT kv", "DELETE leases", "GET kv", "GET watch", "POST leases", "PUT kv"],
-            wire.Answered
-        );
     }
 
     [Fact]
@@ -142,30 +101,6 @@ public sealed class LockTests(ClusterFixture fixture)
             var count = (await _keys.GetAsync("turns/count", Ending))?.Value.Text;
             await _keys.PutAsync("turns/count", count + "|", cancellationToken: Ending);
         }
-    }
-
-    [Fact]
-    public async Task An_attempt_that_is_cancelled_after_its_put_leaves_no_lock()
-    {
-        using var giveUp = new CancellationTokenSource();
-        var wire = new Wire
-        {
-            Change = (request, answer) =>
-            {
-                if (request != "PUT kv")
-                    return answer;
-                giveUp.Cancel();
-                throw new OperationCanceledException(giveUp.Token);
-            },
-        };
-        using var other = new GrainDbClient(Connect(wire));
-
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
-            other.Keyspace("default").LockAsync("cancelled", "me", Ttl, giveUp.Token)
-        );
-
-        var versions = await _keys.HistoryAsync("cancelled", Ending).ToListAsync(Ending);
-        Assert.Equal([true, false], versions.Select(version => version.IsDeleted));
     }
 
     [Fact]
@@ -293,31 +228,6 @@ public sealed class LockTests(ClusterFixture fixture)
     }
 
     [Fact]
-    public async Task A_leader_waits_out_an_outage_but_not_a_refusal()
-    {
-        var outages = 1;
-        var wire = new Wire
-        {
-            // As after the time limit: the outcome is unknown, and the client does not repeat it.
-            Change = (request, answer) => request == "PUT kv" && outages-- > 0 ? throw Unanswered() : answer,
-        };
-        using var other = new GrainDbClient(Connect(wire));
-        var hasLed = false;
-
-        await other
-            .Keyspace("default")
-            .LeadAsync("outage", "me", Ttl, (_, _) => Task.FromResult(hasLed = true), Ending);
-        var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
-            other.Keyspace("missing").LeadAsync("outage", "me", Ttl, (_, _) => Task.CompletedTask, Ending)
-        );
-
-        Assert.True(hasLed);
-        Assert.Equal("keyspace_not_found", refused.Code);
-
-        static GrainDbException Unanswered() => new(Failure.Unanswered("Nobody answered."));
-    }
-
-    [Fact]
     public async Task A_watcher_gets_the_present_leader_and_each_change()
     {
         var names = _db.Keyspace("default", ShopJson.Default.String);
@@ -331,41 +241,6 @@ public sealed class LockTests(ClusterFixture fixture)
         Assert.Equal("ada", (await NextAsync(leaders))!.Value);
         Assert.Null(await NextAsync(leaders));
         Assert.Equal(await names.WatchLeaderAsync("leader", Ending).FirstAsync(Ending), await NextAsync(leaders));
-    }
-
-    [Fact]
-    public async Task A_watcher_whose_changes_are_gone_reads_again_and_repeats_nothing()
-    {
-        var compactions = 2;
-        var wire = new Wire
-        {
-            Change = (request, answer) =>
-            {
-                if (request != "GET watch" || compactions-- <= 0)
-                    return answer;
-                answer.Dispose();
-                return new(HttpStatusCode.Gone)
-                {
-                    Content = new StringContent(
-                        """{"code":"cursor_compacted","outcome":"notApplied"}""",
-                        Encoding.UTF8,
-                        "application/problem+json"
-                    ),
-                };
-            },
-        };
-        using var other = new GrainDbClient(Connect(wire));
-        await using var leaders = other.Keyspace("default").WatchLeaderAsync("gone", Ending).GetAsyncEnumerator(Ending);
-        Assert.Null(await NextAsync(leaders));
-        var held = await _keys.LockAsync("gone", "ada", Ttl, Ending);
-
-        Assert.Equal("ada", (await NextAsync(leaders))!.Value.Text);
-        var next = NextAsync(leaders);
-        await wire.Watching.WaitAsync(Hanging.Limit, Ending);
-        await held.DisposeAsync();
-
-        Assert.Null(await next);
-        Assert.Equal(3, wire.Answered.Count(request => request == "GET kv"));
     }
 
     [Fact]
@@ -384,17 +259,6 @@ public sealed class LockTests(ClusterFixture fixture)
                 held.NoteLoss(); // a release after a loss is still a loss
             await held.DisposeAsync();
         }
-    }
-
-    [Fact]
-    public async Task A_lease_is_lost_as_soon_as_its_client_is_disposed()
-    {
-        Lease lease;
-        using (var other = new GrainDbClient(Connect(new Wire())))
-            lease = await other.GrantLeaseAsync(Ttl, Ending);
-
-        Assert.True(lease.Lost.IsCancellationRequested);
-        await lease.DisposeAsync();
     }
 
     [Fact]
@@ -418,6 +282,21 @@ public sealed class LockTests(ClusterFixture fixture)
         Assert.Contains("after the transaction's snapshot", refused.Message, StringComparison.Ordinal);
         Assert.False(held!.Lost.IsCancellationRequested);
         await held.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task The_renewal_of_a_lock_notices_that_its_key_was_deleted()
+    {
+        await using var lease = await _db.GrantLeaseAsync(Ttl, Ending);
+        var token = Versions.ToNumber(await _keys.With(lease).PutAsync("renewed", "me", null, Ending));
+        Assert.Equal(Renewal.Renewed, await RenewAsync());
+
+        await _keys.DeleteAsync("renewed", Ending);
+
+        Assert.Equal(Renewal.LockGone, await RenewAsync());
+
+        Task<Renewal> RenewAsync() =>
+            _db.Backend.Leases.TryRenewLockAsync(lease.Id, new("default", "renewed"), token, Ttl, Ending);
     }
 
     private static async Task<Entry<T>?> NextAsync<T>(IAsyncEnumerator<Entry<T>?> leaders)
@@ -461,6 +340,157 @@ public sealed class LockTests(ClusterFixture fixture)
             if (name == "GET watch" && answer.IsSuccessStatusCode)
                 _watching.TrySetResult();
             return answer;
+        }
+    }
+
+    [Collection(nameof(SiloFixture))]
+    public sealed class InSilo(SiloFixture silos) : LockTests(silos);
+
+    public sealed class OverHttp(ClusterFixture cluster) : LockTests(cluster)
+    {
+        [Theory]
+        [InlineData(false)]
+        [InlineData(true)]
+        public async Task The_renewal_of_a_lock_notices_a_put_and_a_delete_of_its_key(bool isUnread)
+        {
+            var wire = new Wire { HidesLockKeys = isUnread };
+            using var transport = Connect(wire);
+            var (calls, key) = (new HttpLeases(transport), new Key($"renewed/{isUnread} &+ä"));
+            var id = await calls.GrantAsync(Ttl, new("default", key), Ending);
+            var token = Versions.ToNumber(await _keys.WithLease(id).PutAsync(key, "me", cancellationToken: Ending));
+
+            Assert.Equal(Renewal.Renewed, await RenewAsync());
+            await _keys.PutAsync(key, "me", cancellationToken: Ending);
+            Assert.Equal(Renewal.LockGone, await RenewAsync());
+            await _keys.DeleteAsync(key, Ending);
+            Assert.Equal(Renewal.LockGone, await RenewAsync());
+            await calls.EndAsync(id, Ending);
+            Assert.Equal(Renewal.Ended, await RenewAsync());
+
+            // A read would take from the rate of the API key.
+            Assert.Equal(isUnread, wire.Answered.Contains("GET kv", StringComparer.Ordinal));
+
+            Task<Renewal> RenewAsync() => calls.TryRenewLockAsync(id, new("default", key), token, Ttl, Ending);
+        }
+
+        [Fact]
+        public async Task A_waiter_follows_the_feed_of_its_key_alone_and_gets_a_higher_token()
+        {
+            var wire = new Wire();
+            using var other = new GrainDbClient(Connect(wire));
+            var first = await _keys.LockAsync("wait", "no number", Ttl, Ending);
+            await _keys.PutAsync("wait/longer", "1", cancellationToken: Ending);
+
+            var waiting = other.Keyspace("default", ShopJson.Default.Int64).LockAsync("wait", 2, Ttl, Ending);
+            await wire.Watching.WaitAsync(Hanging.Limit, Ending);
+            await _keys.DeleteAsync("wait/longer", Ending);
+            await first.DisposeAsync();
+
+            await using var second = await waiting.WaitAsync(Hanging.Limit, Ending);
+            Assert.True(second.Token > first.Token);
+            Assert.Equal($"{second.Token:x16}", (await _keys.GetAsync("wait", Ending))!.Version);
+            Assert.Equal(
+                ["POST leases", "PUT kv", "DELETE leases", "GET kv", "GET watch", "POST leases", "PUT kv"],
+                wire.Answered
+            );
+        }
+
+        [Fact]
+        public async Task An_attempt_that_is_cancelled_after_its_put_leaves_no_lock()
+        {
+            using var giveUp = new CancellationTokenSource();
+            var wire = new Wire
+            {
+                Change = (request, answer) =>
+                {
+                    if (request != "PUT kv")
+                        return answer;
+                    giveUp.Cancel();
+                    throw new OperationCanceledException(giveUp.Token);
+                },
+            };
+            using var other = new GrainDbClient(Connect(wire));
+
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+                other.Keyspace("default").LockAsync("cancelled", "me", Ttl, giveUp.Token)
+            );
+
+            var versions = await _keys.HistoryAsync("cancelled", Ending).ToListAsync(Ending);
+            Assert.Equal([true, false], versions.Select(version => version.IsDeleted));
+        }
+
+        [Fact]
+        public async Task A_leader_waits_out_an_outage_but_not_a_refusal()
+        {
+            var outages = 1;
+            var wire = new Wire
+            {
+                // As after the time limit: the outcome is unknown, and the client does not repeat it.
+                Change = (request, answer) => request == "PUT kv" && outages-- > 0 ? throw Unanswered() : answer,
+            };
+            using var other = new GrainDbClient(Connect(wire));
+            var hasLed = false;
+
+            await other
+                .Keyspace("default")
+                .LeadAsync("outage", "me", Ttl, (_, _) => Task.FromResult(hasLed = true), Ending);
+            var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
+                other.Keyspace("missing").LeadAsync("outage", "me", Ttl, (_, _) => Task.CompletedTask, Ending)
+            );
+
+            Assert.True(hasLed);
+            Assert.Equal("keyspace_not_found", refused.Code);
+
+            static GrainDbException Unanswered() => new(Failure.Unanswered("Nobody answered."));
+        }
+
+        [Fact]
+        public async Task A_watcher_whose_changes_are_gone_reads_again_and_repeats_nothing()
+        {
+            var compactions = 2;
+            var wire = new Wire
+            {
+                Change = (request, answer) =>
+                {
+                    if (request != "GET watch" || compactions-- <= 0)
+                        return answer;
+                    answer.Dispose();
+                    return new(HttpStatusCode.Gone)
+                    {
+                        Content = new StringContent(
+                            """{"code":"cursor_compacted","outcome":"notApplied"}""",
+                            Encoding.UTF8,
+                            "application/problem+json"
+                        ),
+                    };
+                },
+            };
+            using var other = new GrainDbClient(Connect(wire));
+            await using var leaders = other
+                .Keyspace("default")
+                .WatchLeaderAsync("gone", Ending)
+                .GetAsyncEnumerator(Ending);
+            Assert.Null(await NextAsync(leaders));
+            var held = await _keys.LockAsync("gone", "ada", Ttl, Ending);
+
+            Assert.Equal("ada", (await NextAsync(leaders))!.Value.Text);
+            var next = NextAsync(leaders);
+            await wire.Watching.WaitAsync(Hanging.Limit, Ending);
+            await held.DisposeAsync();
+
+            Assert.Null(await next);
+            Assert.Equal(3, wire.Answered.Count(request => request == "GET kv"));
+        }
+
+        [Fact]
+        public async Task A_lease_is_lost_as_soon_as_its_client_is_disposed()
+        {
+            Lease lease;
+            using (var other = new GrainDbClient(Connect(new Wire())))
+                lease = await other.GrantLeaseAsync(Ttl, Ending);
+
+            Assert.True(lease.Lost.IsCancellationRequested);
+            await lease.DisposeAsync();
         }
     }
 }

@@ -5,11 +5,13 @@ using GrainDb.Client.Http;
 
 namespace GrainDb.Client.Tests;
 
-public sealed class ManyKeysTests(ClusterFixture fixture)
+public abstract class ManyKeysTests(ClusterFixture fixture)
 {
     private readonly Keyspace<long> _numbers = fixture.Client.Keyspace("default", ShopJson.Default.Int64);
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
+
+    private ClusterFixture Fixture => fixture;
 
     [Fact]
     public async Task More_rows_than_a_batch_are_stored_counted_paged_and_deleted()
@@ -20,6 +22,7 @@ public sealed class ManyKeysTests(ClusterFixture fixture)
         Assert.Equal(2101, await _numbers.PutManyAsync([.. Rows("many/", 2100), ("many/2099", -1)], null, Ending));
 
         Assert.Equal(2100, await _numbers.CountAsync(range, Ending));
+        Assert.Equal(2, await _numbers.CountAsync(KeyRange.Between("many/0001", "many/0003"), Ending));
         Assert.Equal(
             [7, null, -1, 7],
             (await _numbers.GetManyAsync(["many/0007", "many/none", "many/2099", "many/0007"], Ending)).Select(entry =>
@@ -78,50 +81,6 @@ public sealed class ManyKeysTests(ClusterFixture fixture)
         Assert.Equal("keyspace_not_found", missing.Code);
     }
 
-    [Theory, OnlyInCi]
-    [InlineData("by-range", """{"partitioning":"range","splitKeys":["k/0500","k/1050"]}""")]
-    [InlineData("by-hash", """{"partitioning":"hash","partitions":4}""")]
-    public async Task A_repeated_deletion_deletes_nothing_more_although_it_finds_keys_of_other_ranges(
-        string name,
-        string settings
-    )
-    {
-        var http = fixture.Cluster.Nodes[0].Http;
-        using var body = new StringContent(settings, Encoding.UTF8, "application/json");
-        using var created = await http.PutAsync(new Uri($"/v1/keyspaces/{name}", UriKind.Relative), body, Ending);
-        Assert.Equal(HttpStatusCode.Created, created.StatusCode);
-        var keyspace = fixture.Client.Keyspace<long>(name);
-        await keyspace.PutManyAsync([.. Rows("k/", 1100), ("other", 1)], null, Ending);
-
-        var first = await DeleteAsync("first", cursor: null);
-        var again = await DeleteAsync("first", cursor: null);
-
-        Assert.InRange(first.Deleted, 1, 1000);
-        Assert.Equal((first.Deleted, false, true), (again.Deleted, first.IsReplay, again.IsReplay));
-        Assert.Equal(1100 - first.Deleted, await keyspace.CountAsync(KeyRange.Prefix("k/"), Ending));
-        var last = await DeleteAsync("last", again.Cursor);
-        Assert.Equal((1100 - first.Deleted, null), (last.Deleted, last.Cursor));
-        Assert.Equal((last.Deleted, null, true), await DeleteAsync("last", again.Cursor));
-        Assert.Equal(1, await keyspace.CountAsync(KeyRange.All, Ending));
-
-        async Task<(int Deleted, string? Cursor, bool IsReplay)> DeleteAsync(string key, string? cursor)
-        {
-            using var request = new HttpRequestMessage(
-                HttpMethod.Post,
-                Call.WithCursor($"/v1/delete/{name}?prefix=k/", cursor)
-            );
-            request.Headers.Add("Idempotency-Key", key);
-            using var response = await http.SendAsync(request, Ending);
-            var answer = JsonElement.Parse(await response.Content.ReadAsStringAsync(Ending));
-            Assert.True(response.IsSuccessStatusCode, answer.ToString());
-            return (
-                answer.GetProperty("deleted").GetInt32(),
-                answer.TryGetProperty("cursor", out var next) ? next.GetString() : null,
-                response.Headers.Contains("GrainDb-Idempotent-Replay")
-            );
-        }
-    }
-
     [Fact]
     public async Task A_source_that_fails_says_how_many_rows_are_stored()
     {
@@ -130,16 +89,6 @@ public sealed class ManyKeysTests(ClusterFixture fixture)
         var failure = await Assert.ThrowsAsync<IOException>(() => _numbers.PutManyAsync(rows, null, Ending));
 
         Assert.Equal(1000L, failure.Data["Stored"]);
-    }
-
-    [Fact]
-    public void A_range_tells_its_keys_to_a_fake()
-    {
-        Key[] keys = ["a", "a/1", "b", "c"];
-
-        Assert.Equal(["a", "a/1"], keys.Where(KeyRange.Prefix("a").Reversed().Contains));
-        Assert.Equal(["a/1", "b"], keys.Where(KeyRange.Between("a/1", "c").Contains));
-        Assert.Equal(["b", "c"], keys.Where(KeyRange.Between("b", null).Contains));
     }
 
     [LongFact]
@@ -157,6 +106,80 @@ public sealed class ManyKeysTests(ClusterFixture fixture)
         Assert.Equal(100_001, await _numbers.CountAsync(KeyRange.Prefix("counted/"), Ending));
     }
 
+    [Fact]
+    public async Task Split_keys_may_come_in_any_order()
+    {
+        await fixture.Client.CreateKeyspaceAsync("months", cancellationToken: Ending);
+
+        await fixture.Client.SetSplitKeysAsync("months", ["m", "c", "m"], Ending);
+
+        var months = JsonElement.Parse(
+            await fixture.Cluster.Nodes[0].Http.GetStringAsync("/v1/keyspaces/months", Ending)
+        );
+        Assert.Equal("""["c","m"]""", months.GetProperty("splitKeys").GetRawText());
+        await fixture.Client.DeleteKeyspaceAsync("months", Ending);
+    }
+
     private static IEnumerable<(Key, long)> Rows(string prefix, int count) =>
         Enumerable.Range(0, count).Select(i => (new Key($"{prefix}{i:0000}"), (long)i));
+
+    [Collection(nameof(SiloFixture))]
+    public sealed class InSilo(SiloFixture silos) : ManyKeysTests(silos);
+
+    public sealed class OverHttp(ClusterFixture cluster) : ManyKeysTests(cluster)
+    {
+        [Theory, OnlyInCi]
+        [InlineData("by-range", """{"partitioning":"range","splitKeys":["k/0500","k/1050"]}""")]
+        [InlineData("by-hash", """{"partitioning":"hash","partitions":4}""")]
+        public async Task A_repeated_deletion_deletes_nothing_more_although_it_finds_keys_of_other_ranges(
+            string name,
+            string settings
+        )
+        {
+            var http = Fixture.Cluster.Nodes[0].Http;
+            using var body = new StringContent(settings, Encoding.UTF8, "application/json");
+            using var created = await http.PutAsync(new Uri($"/v1/keyspaces/{name}", UriKind.Relative), body, Ending);
+            Assert.Equal(HttpStatusCode.Created, created.StatusCode);
+            var keyspace = Fixture.Client.Keyspace<long>(name);
+            await keyspace.PutManyAsync([.. Rows("k/", 1100), ("other", 1)], null, Ending);
+
+            var first = await DeleteAsync("first", cursor: null);
+            var again = await DeleteAsync("first", cursor: null);
+
+            Assert.InRange(first.Deleted, 1, 1000);
+            Assert.Equal((first.Deleted, false, true), (again.Deleted, first.IsReplay, again.IsReplay));
+            Assert.Equal(1100 - first.Deleted, await keyspace.CountAsync(KeyRange.Prefix("k/"), Ending));
+            var last = await DeleteAsync("last", again.Cursor);
+            Assert.Equal((1100 - first.Deleted, null), (last.Deleted, last.Cursor));
+            Assert.Equal((last.Deleted, null, true), await DeleteAsync("last", again.Cursor));
+            Assert.Equal(1, await keyspace.CountAsync(KeyRange.All, Ending));
+
+            async Task<(int Deleted, string? Cursor, bool IsReplay)> DeleteAsync(string key, string? cursor)
+            {
+                using var request = new HttpRequestMessage(
+                    HttpMethod.Post,
+                    Call.WithCursor($"/v1/delete/{name}?prefix=k/", cursor)
+                );
+                request.Headers.Add("Idempotency-Key", key);
+                using var response = await http.SendAsync(request, Ending);
+                var answer = JsonElement.Parse(await response.Content.ReadAsStringAsync(Ending));
+                Assert.True(response.IsSuccessStatusCode, answer.ToString());
+                return (
+                    answer.GetProperty("deleted").GetInt32(),
+                    answer.TryGetProperty("cursor", out var next) ? next.GetString() : null,
+                    response.Headers.Contains("GrainDb-Idempotent-Replay")
+                );
+            }
+        }
+
+        [Fact]
+        public void A_range_tells_its_keys_to_a_fake()
+        {
+            Key[] keys = ["a", "a/1", "b", "c"];
+
+            Assert.Equal(["a", "a/1"], keys.Where(KeyRange.Prefix("a").Reversed().Contains));
+            Assert.Equal(["a/1", "b"], keys.Where(KeyRange.Between("a/1", "c").Contains));
+            Assert.Equal(["b", "c"], keys.Where(KeyRange.Between("b", null).Contains));
+        }
+    }
 }

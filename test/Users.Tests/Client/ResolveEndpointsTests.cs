@@ -100,7 +100,7 @@ public sealed class ResolveEndpointsTests(ClusterFixture fixture) : IAsyncDispos
         Assert.Equal(HealthStatus.Healthy, (await CheckHealthAsync()).Status);
         await LearnLayoutAsync();
         var (stream, _) = await _client.Transport.OpenAsync(Call.Harmless(HttpMethod.Get, "/v1/watch/default"), Ending);
-        stream!.Dispose();
+        await stream!.DisposeAsync();
         var calls = Enumerable.Range(0, Bundler.FewCalls + 1).Select(_ => GetAsync("held")).ToArray();
         await _servers.WaitForAsync(request => request.Path == "/v1/bundle");
         release.SetResult();
@@ -456,7 +456,7 @@ public sealed class ResolveEndpointsTests(ClusterFixture fixture) : IAsyncDispos
 
     private Task<HealthCheckResult> CheckHealthAsync()
     {
-        var check = new ReadinessCheck(_client.Transport);
+        var check = new ReadinessCheck(_client.Backend);
         return check.CheckHealthAsync(new() { Registration = new("graindb", check, null, null) }, Ending);
     }
 

@@ -36,9 +36,9 @@ public sealed class RowFrameTests
 
             var frame = RowFrame.Open(bytes);
 
-            var entries = frame.ReadEntries(Blobs).ToList();
+            var entries = EntriesOf(frame, Blobs).ToList();
             Assert.Equal(rows.Select(EntryOf), entries);
-            Assert.Equal(entries.Select(entry => entry.Key), frame.ReadKeys());
+            Assert.Equal(entries.Select(entry => entry.Key), KeysOf(frame));
             Assert.All(entries.SelectMany(entry => new[] { entry.Key.Bytes, entry.Value.Bytes }), kept =>
                 Assert.False(MemoryMarshal.TryGetArray(kept, out var owner) && owner.Array == bytes)
             );
@@ -93,8 +93,8 @@ public sealed class RowFrameTests
             }
 
             opened++;
-            Assert.Equal(BitConverter.ToInt32(bytes), frame.ReadEntries(Blobs).Count());
-            Assert.Equal(RowsText.Read(bytes).Rows.Select(row => new Key(row.Key)), frame.ReadKeys());
+            Assert.Equal(BitConverter.ToInt32(bytes), EntriesOf(frame, Blobs).Count());
+            Assert.Equal(RowsText.Read(bytes).Rows.Select(row => new Key(row.Key)), KeysOf(frame));
         }
 
         Assert.InRange(opened, 100, 2900);
@@ -104,9 +104,7 @@ public sealed class RowFrameTests
     public void A_value_of_another_type_fails_at_its_place_and_names_its_key()
     {
         var bytes = RowsText.Write(Members, new FramedRow([0x61], [0x31]), new FramedRow([0x62], "[]"u8.ToArray()));
-        using var entries = RowFrame
-            .Open(bytes)
-            .ReadEntries(new JsonFormat<long>(ShopJson.Default.Int64))
+        using var entries = EntriesOf(RowFrame.Open(bytes), new JsonFormat<long>(ShopJson.Default.Int64))
             .GetEnumerator();
 
         Assert.True(entries.MoveNext());
@@ -127,12 +125,17 @@ public sealed class RowFrameTests
 
         var before = GC.GetAllocatedBytesForCurrentThread();
         var frame = RowFrame.Open(bytes);
-        var (number, blob) = (frame.ReadEntries(numbers).Single().Value, frame.ReadEntries(Blobs).Single().Value);
+        var (number, blob) = (EntriesOf(frame, numbers).Single().Value, EntriesOf(frame, Blobs).Single().Value);
         var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
 
         Assert.Equal((7, value.Length), (number, blob.Bytes.Length));
         Assert.InRange(allocated, value.Length, value.Length + (1 << 20));
     }
+
+    private static IEnumerable<Entry<T>> EntriesOf<T>(RowFrame frame, ValueFormat<T> format) =>
+        frame.ReadRows(format.KeepsBytes).Select(format.ToEntry);
+
+    private static IEnumerable<Key> KeysOf(RowFrame frame) => frame.ReadRows(keepsBytes: false).Select(row => row.Key);
 
     private static IEnumerable<Random> Seeds(int count) => Enumerable.Range(1, count).Select(seed => new Random(seed));
 

@@ -1,6 +1,6 @@
 namespace GrainDb.Client.Tests;
 
-public sealed class SagaTests(ClusterFixture fixture)
+public abstract class SagaTests(ClusterFixture fixture)
 {
     private readonly SagaClient _sagas = fixture.Client.Sagas;
 
@@ -43,4 +43,9 @@ public sealed class SagaTests(ClusterFixture fixture)
 
     private Task<Saga> StartAsync(string id, int apples) =>
         _sagas.StartAsync("sale", id, new Basket([new("apple", apples)]), ShopJson.Default.Basket, Ending);
+
+    [Collection(nameof(SiloFixture))]
+    public sealed class InSilo(SiloFixture silos) : SagaTests(silos);
+
+    public sealed class OverHttp(ClusterFixture cluster) : SagaTests(cluster);
 }

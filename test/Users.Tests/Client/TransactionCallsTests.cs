@@ -5,7 +5,7 @@ namespace GrainDb.Client.Tests;
 /// <summary>The order of a transaction's calls, with calls that end when the test says so.</summary>
 public sealed class TransactionCallsTests
 {
-    private readonly TransactionCalls _calls = new(detail => new InvalidOperationException(detail));
+    private readonly TransactionCalls _calls = new();
     private readonly TaskCompletionSource<int> _slow = new();
     private int _begun;
 
@@ -106,8 +106,8 @@ public sealed class TransactionCallsTests
     {
         await RunAsync(() => { });
 
-        await Assert.ThrowsAsync<InvalidOperationException>(() => _calls.WriteAsync("default", "a", SlowAsync));
-        Assert.Equal(0, _begun);
+        var refused = await Assert.ThrowsAsync<GrainDbException>(() => _calls.WriteAsync("default", "a", SlowAsync));
+        Assert.Equal(("txn_expired", 0), (refused.Code, _begun));
     }
 
     private Task<int> SlowAsync()

@@ -1,6 +1,6 @@
 namespace GrainDb.Client.Tests;
 
-public sealed class TransactionTests(ClusterFixture fixture)
+public abstract class TransactionTests(ClusterFixture fixture)
 {
     private readonly GrainDbClient _db = fixture.Client;
     private readonly Keyspace<long> _numbers = fixture.Client.Keyspace<long>("default", ShopJson.Default);
@@ -181,4 +181,26 @@ public sealed class TransactionTests(ClusterFixture fixture)
 
         Assert.NotNull(result.Get(_numbers, "one/expiry")!.ExpiresAt);
     }
+
+    [Fact]
+    public async Task A_second_delete_in_a_transaction_finds_no_key()
+    {
+        await _numbers.PutAsync("txn/twice", 1, cancellationToken: Ending);
+
+        var found = await _db.TransactAsync(
+            txn =>
+                Task.WhenAll(
+                    txn.DeleteIfExistsAsync(_numbers, "txn/twice", Ending),
+                    txn.DeleteIfExistsAsync(_numbers, "txn/twice", Ending)
+                ),
+            cancellationToken: Ending
+        );
+
+        Assert.Equal([true, false], found);
+    }
+
+    [Collection(nameof(SiloFixture))]
+    public sealed class InSilo(SiloFixture silos) : TransactionTests(silos);
+
+    public sealed class OverHttp(ClusterFixture cluster) : TransactionTests(cluster);
 }

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Text;
+using GrainDb.Client.Core;
 using GrainDb.Client.Http;
+using GrainDb.Client.Remote;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;
@@ -15,6 +17,9 @@ public sealed class TransportTests : IDisposable
     private readonly Script _script = new();
     private readonly GrainDbClient _client;
 
+    /// <summary>How long the machine stands still in each pause.</summary>
+    private TimeSpan _standstill;
+
     public TransportTests() =>
         _client = new(
             new Transport(
@@ -25,7 +30,7 @@ public sealed class TransportTests : IDisposable
             {
                 Delay = (pause, _) =>
                 {
-                    _time.Advance(pause);
+                    _time.Advance(pause + _standstill);
                     return Task.CompletedTask;
                 },
             }
@@ -288,7 +293,7 @@ public sealed class TransportTests : IDisposable
             .Then(Break)
             .Then(() =>
             {
-                _time.Advance(TimeSpan.FromSeconds(10)); // the machine stands still
+                _standstill = TimeSpan.FromSeconds(10);
                 return Unavailable();
             });
 
@@ -387,19 +392,20 @@ public sealed class TransportTests : IDisposable
         _script.Then(Begin).Then(Break).Then(Store).Then(Store); // a put that is sent twice, and the rollback
         _script.Then(Begin).Always(Store);
         var keyspace = _client.Keyspace("default");
+        var padding = new string(' ', BufferedWrites.MaxBytes); // so that no put waits for the commit
 
         await _client.TransactAsync(
             async txn =>
             {
-                await txn.PutAsync(keyspace, "key", "old", cancellationToken: Ending);
-                await txn.PutAsync(keyspace, "key", "new", cancellationToken: Ending);
+                await txn.PutAsync(keyspace, "key", $"old{padding}", cancellationToken: Ending);
+                await txn.PutAsync(keyspace, "key", $"new{padding}", cancellationToken: Ending);
             },
             cancellationToken: Ending
         );
 
         Assert.Equal(
             ["old", "old", "old", "new"],
-            _script.Seen.Select(request => request.Body).Where(body => body is "old" or "new")
+            _script.Seen.Select(request => request.Body.TrimEnd()).Where(body => body is "old" or "new")
         );
     }
 

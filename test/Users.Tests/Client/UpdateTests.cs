@@ -3,11 +3,13 @@ using GrainDb.Updates;
 
 namespace GrainDb.Client.Tests;
 
-public sealed class UpdateTests(ClusterFixture fixture)
+public abstract class UpdateTests(ClusterFixture fixture)
 {
     private readonly Keyspace<long> _numbers = fixture.Client.Keyspace("default", ShopJson.Default.Int64);
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
+
+    private ClusterFixture Fixture => fixture;
 
     [Fact]
     public async Task Updates_at_the_same_time_all_count_and_keep_the_expiry_of_the_first()
@@ -24,45 +26,6 @@ public sealed class UpdateTests(ClusterFixture fixture)
             all.MaxBy(entry => entry.Value)
         );
         Assert.Equal(all.MaxBy(entry => entry.Value), await _numbers.GetAsync("updated", Ending));
-    }
-
-    [Fact]
-    public async Task The_function_does_not_run_again_after_an_unknown_outcome()
-    {
-        await _numbers.PutAsync("uncertain", 1, cancellationToken: Ending);
-        using var handler = new FirstPutLost(
-            () => _numbers.PutAsync("uncertain", 10, cancellationToken: Ending),
-            storesRefusals: false
-        );
-        using var client = new GrainDbClient(
-            new Transport(ClusterFixture.OptionsFor(fixture.Cluster), handler, TimeProvider.System)
-        );
-        var runs = 0;
-
-        var failure = await Assert.ThrowsAsync<GrainDbException>(() =>
-            client.Keyspace<long>("default").UpdateAsync("uncertain", _ => ++runs, cancellationToken: Ending)
-        );
-
-        Assert.Equal((Outcome.Unknown, 1), (failure.Outcome, runs));
-    }
-
-    [Fact]
-    public async Task The_function_runs_again_when_the_refusal_holds_for_the_lost_put_too()
-    {
-        await _numbers.PutAsync("settled", 1, cancellationToken: Ending);
-        using var handler = new FirstPutLost(
-            () => _numbers.PutAsync("settled", 10, cancellationToken: Ending),
-            storesRefusals: true
-        );
-        using var client = new GrainDbClient(
-            new Transport(ClusterFixture.OptionsFor(fixture.Cluster), handler, TimeProvider.System)
-        );
-
-        var stored = await client
-            .Keyspace<long>("default")
-            .UpdateAsync("settled", Increment, cancellationToken: Ending);
-
-        Assert.Equal(11, stored.Value);
     }
 
     [Fact]
@@ -170,6 +133,51 @@ public sealed class UpdateTests(ClusterFixture fixture)
             _hasLost = true;
             await meanwhile();
             throw new IOException("reset");
+        }
+    }
+
+    [Collection(nameof(SiloFixture))]
+    public sealed class InSilo(SiloFixture silos) : UpdateTests(silos);
+
+    public sealed class OverHttp(ClusterFixture cluster) : UpdateTests(cluster)
+    {
+        [Fact]
+        public async Task The_function_does_not_run_again_after_an_unknown_outcome()
+        {
+            await _numbers.PutAsync("uncertain", 1, cancellationToken: Ending);
+            using var handler = new FirstPutLost(
+                () => _numbers.PutAsync("uncertain", 10, cancellationToken: Ending),
+                storesRefusals: false
+            );
+            using var client = new GrainDbClient(
+                new Transport(ClusterFixture.OptionsFor(Fixture.Cluster), handler, TimeProvider.System)
+            );
+            var runs = 0;
+
+            var failure = await Assert.ThrowsAsync<GrainDbException>(() =>
+                client.Keyspace<long>("default").UpdateAsync("uncertain", _ => ++runs, cancellationToken: Ending)
+            );
+
+            Assert.Equal((Outcome.Unknown, 1), (failure.Outcome, runs));
+        }
+
+        [Fact]
+        public async Task The_function_runs_again_when_the_refusal_holds_for_the_lost_put_too()
+        {
+            await _numbers.PutAsync("settled", 1, cancellationToken: Ending);
+            using var handler = new FirstPutLost(
+                () => _numbers.PutAsync("settled", 10, cancellationToken: Ending),
+                storesRefusals: true
+            );
+            using var client = new GrainDbClient(
+                new Transport(ClusterFixture.OptionsFor(Fixture.Cluster), handler, TimeProvider.System)
+            );
+
+            var stored = await client
+                .Keyspace<long>("default")
+                .UpdateAsync("settled", Increment, cancellationToken: Ending);
+
+            Assert.Equal(11, stored.Value);
         }
     }
 }

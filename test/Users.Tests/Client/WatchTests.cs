@@ -1,6 +1,6 @@
 namespace GrainDb.Client.Tests;
 
-public sealed class WatchTests(ClusterFixture fixture)
+public abstract class WatchTests(ClusterFixture fixture)
 {
     private readonly Keyspace<Blob> _texts = fixture.Client.Keyspace("default");
 
@@ -138,4 +138,9 @@ public sealed class WatchTests(ClusterFixture fixture)
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
     }
+
+    [Collection(nameof(SiloFixture))]
+    public sealed class InSilo(SiloFixture silos) : WatchTests(silos);
+
+    public sealed class OverHttp(ClusterFixture cluster) : WatchTests(cluster);
 }

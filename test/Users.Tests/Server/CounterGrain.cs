@@ -1,3 +1,5 @@
+using GrainDb.Client;
+
 namespace GrainDb.Server.Tests;
 
 public interface ICounterGrain : IGrainWithStringKey
@@ -6,7 +8,7 @@ public interface ICounterGrain : IGrainWithStringKey
     Task<(int Value, bool StayedInGrain, object? Tenant)> IncrementWithConflictAsync(string keyspace);
 }
 
-public sealed class CounterGrain(LocalDatabase db) : Grain, ICounterGrain
+public sealed class CounterGrain(GrainDbClient db) : Grain, ICounterGrain
 {
     public async Task<(int Value, bool StayedInGrain, object? Tenant)> IncrementWithConflictAsync(string keyspace)
     {

@@ -1,3 +1,5 @@
+using GrainDb.Client;
+
 namespace GrainDb.Server.Tests;
 
 public interface IHastyGrain : IGrainWithStringKey
@@ -7,7 +9,7 @@ public interface IHastyGrain : IGrainWithStringKey
     Task<bool> IncrementAsync(int keys);
 }
 
-public sealed class HastyGrain(LocalDatabase db) : Grain, IHastyGrain
+public sealed class HastyGrain(GrainDbClient db) : Grain, IHastyGrain
 {
     public async Task<bool> IncrementAsync(int keys)
     {
@@ -20,7 +22,7 @@ public sealed class HastyGrain(LocalDatabase db) : Grain, IHastyGrain
         });
         return isInGrain;
 
-        async Task IncrementOneAsync(LocalTransaction txn, string key)
+        async Task IncrementOneAsync(Transaction txn, string key)
         {
             var found = await txn.GetAsync(numbers, key);
             isInGrain &= TaskScheduler.Current == scheduler;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Client;
 using Orleans.Concurrency;
 
 namespace GrainDb.Server.Tests;
@@ -15,7 +16,7 @@ public interface ISavingWorker : IGrainWithStringKey
 }
 
 /// <summary>The grains whose writes were acknowledged, with the reason of their deactivation.</summary>
-public sealed class SavedGrains(LocalDatabase db)
+public sealed class SavedGrains(GrainDbClient db)
 {
     public ConcurrentDictionary<string, DeactivationReasonCode> Keys { get; } = new();
 

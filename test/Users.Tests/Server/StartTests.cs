@@ -1,7 +1,8 @@
+using GrainDb.Client;
 using GrainDb.Grains.Hosting;
-using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 
 namespace GrainDb.Server.Tests;
@@ -44,6 +45,7 @@ public sealed class StartTests
         {
             Configure = options =>
                 (options.Bootstrap, options.Timeout) = (["a", "b", "c"], TimeSpan.FromMilliseconds(1)),
+            After = services => services.AddHealthChecks().AddGrainDb(),
         };
         await silo.InitializeAsync();
 
@@ -51,8 +53,10 @@ public sealed class StartTests
             silo.Db.Keyspace("default").DeleteAsync("k", TestContext.Current.CancellationToken)
         );
 
-        Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refusal.Failure.Code, refusal.Failure.Outcome));
+        Assert.Equal(("unavailable", Outcome.NotApplied), (refusal.Code, refusal.Outcome));
         Assert.StartsWith("the node is not ready: ", refusal.Message, StringComparison.Ordinal);
+        var report = await silo.Get<HealthCheckService>().CheckHealthAsync(TestContext.Current.CancellationToken);
+        Assert.Equal(HealthStatus.Unhealthy, report.Entries["graindb"].Status);
     }
 
     [Fact, OnlyInCi]
@@ -69,5 +73,18 @@ public sealed class StartTests
             refusal.Message,
             StringComparison.Ordinal
         );
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_silo_with_a_second_plain_client_does_not_start_and_names_the_keyed_registration(bool isFirst)
+    {
+        Action<IServiceCollection> add = services => services.AddGrainDbClient(UserSilo.OverHttp);
+        await using var silo = isFirst ? new UserSilo { Before = add } : new UserSilo { After = add };
+
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(async () => await silo.InitializeAsync());
+
+        Assert.Contains("AddKeyedGrainDbClient", refusal.Message, StringComparison.Ordinal);
     }
 }

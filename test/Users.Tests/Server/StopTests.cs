@@ -13,7 +13,7 @@ public sealed class StopTests
     {
         await using var silo = new UserSilo();
         await silo.InitializeAsync();
-        await silo.Db.WaitUntilReadyAsync(Token).WaitAsync(Hanging.Limit, Token);
+        await silo.WaitUntilReadyAsync();
         var (grains, saved) = (silo.Get<IGrainFactory>(), silo.Get<SavedGrains>());
         await grains.GetGrain<ISavingGrain>("alone").TouchAsync(next: null);
         await grains.GetGrain<ISavingGrain>("caller").TouchAsync(next: "called");
@@ -30,7 +30,7 @@ public sealed class StopTests
     {
         await using var silo = new UserSilo();
         await silo.InitializeAsync();
-        await silo.Db.WaitUntilReadyAsync(Token).WaitAsync(Hanging.Limit, Token);
+        await silo.WaitUntilReadyAsync();
         var call = silo.Get<LongCall>();
         silo.Get<IGrainFactory>().GetGrain<IBusyGrain>("busy").WorkAsync().Ignore();
         await call.Begun.Task.WaitAsync(Hanging.Limit, Token);

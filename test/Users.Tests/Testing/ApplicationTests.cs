@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
+using GrainDb.Client;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Sagas.Http;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Server;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -66,7 +66,7 @@ public sealed class ApplicationTests
         await cluster.KillAsync(killed);
 
         var refused = await Assert.ThrowsAnyAsync<GrainDbException>(async () => await numbers.GetAsync("a", Token));
-        Assert.Equal("node1 was killed", refused.Failure.Detail);
+        Assert.Equal("node1 was killed", refused.Detail);
         Assert.Equal(3, await Tally(other, "a").AddAsync(2));
 
         await cluster.RestartAsync(killed);
@@ -142,8 +142,8 @@ public sealed class ApplicationTests
     private static ITally Tally(ClusterNode node, string key) =>
         node.Services.GetRequiredService<IGrainFactory>().GetGrain<ITally>(key);
 
-    private static LocalKeyspace<int> Numbers(ClusterNode node) =>
-        node.Services.GetRequiredService<LocalDatabase>().Keyspace<int>("default");
+    private static Keyspace<int> Numbers(ClusterNode node) =>
+        node.Services.GetRequiredService<GrainDbClient>().Keyspace<int>("default");
 
     private static long BudgetOf(ClusterNode node) =>
         node.Services.GetRequiredService<StorageOptions>().MemoryBudgetBytes;

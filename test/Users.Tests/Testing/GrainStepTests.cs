@@ -1,3 +1,4 @@
+using GrainDb.Client;
 using GrainDb.Server;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Runtime.Placement;
@@ -19,7 +20,7 @@ public sealed class GrainStepTests
         await using var cluster = await GrainDbCluster.StartAsync(
             new() { ConfigureNode = silo => silo.AddSagaStep<Book>("hotel", "book") }
         );
-        var sagas = cluster.Nodes[0].Services.GetRequiredService<LocalDatabase>().Sagas;
+        var sagas = cluster.Nodes[0].Services.GetRequiredService<GrainDbClient>().Sagas;
         await sagas.DefineAsync("trip", 1, Definition, Token);
 
         // The saga runs on one silo, so it calls one grain on its own silo and two on others.
@@ -45,7 +46,7 @@ public sealed class GrainStepTests
                     silo.AddSagaStep<Reserve>("hotel", "reserve", "release").Services.AddSingleton(released),
             }
         );
-        var sagas = cluster.Nodes[0].Services.GetRequiredService<LocalDatabase>().Sagas;
+        var sagas = cluster.Nodes[0].Services.GetRequiredService<GrainDbClient>().Sagas;
         const string Twice = """
             {"steps":[{"name":"first","service":"hotel","action":"reserve","compensation":"release"},
                       {"name":"second","service":"hotel","action":"reserve","compensation":"release"}]}

@@ -1,4 +1,4 @@
-using GrainDb.Server;
+using GrainDb.Client;
 
 namespace GrainDb.Testing.Tests;
 
@@ -9,9 +9,9 @@ public interface ITally : IGrainWithStringKey
 }
 
 /// <summary>A user's grain, which also writes when it is deactivated.</summary>
-public sealed class TallyGrain(LocalDatabase db) : Grain, ITally
+public sealed class TallyGrain(GrainDbClient db) : Grain, ITally
 {
-    private readonly LocalKeyspace<int> _numbers = db.Keyspace<int>("default");
+    private readonly Keyspace<int> _numbers = db.Keyspace<int>("default");
 
     public Task<int> AddAsync(int amount) =>
         db.TransactAsync(async txn =>

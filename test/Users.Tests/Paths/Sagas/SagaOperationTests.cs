@@ -1,14 +1,12 @@
-using System.Text.Json;
 using GrainDb.Client;
-using GrainDb.Server;
 
 namespace GrainDb.Paths.Tests;
 
 /// <summary>
-/// What a program can do with a saga, through the client and in a silo. The inventory cannot read the input of
-/// <c>broken</c>. Both paths have the same names but no common types, so the calls are bound when they run.
+/// What a program can do with a saga, over HTTP and in a silo. The inventory cannot read the input of
+/// <c>broken</c>.
 /// </summary>
-public abstract class SagaOperationTests(dynamic sagas)
+public abstract class SagaOperationTests(SagaClient sagas)
 {
     private const string Steps = """
         {"steps":[{"name":"broken","service":"inventory","action":"reserve","compensation":"release","waitFor":"go",
@@ -34,7 +32,7 @@ public abstract class SagaOperationTests(dynamic sagas)
         await UntilAsync("skipped", "stuckForward");
         var output = new { Parcels = new[] { new[] { new { Sku = "pear", Quantity = 3 } } } };
         await sagas.SkipStepAsync("skipped", "broken", "by hand", output, Token);
-        var ended = View((object)await sagas.WaitAsync("skipped", Token));
+        var ended = await sagas.WaitAsync("skipped", Token);
 
         Assert.True(ended.IsCompleted, ended.Reason);
         Assert.Equal(["skipped", "completed"], ended.Steps.Select(step => step.Status));
@@ -61,7 +59,7 @@ public abstract class SagaOperationTests(dynamic sagas)
 
         await sagas.MarkUndoneAsync("marked", "broken", "nothing was taken", Token);
 
-        var ended = View((object)await sagas.WaitAsync("marked", Token));
+        var ended = await sagas.WaitAsync("marked", Token);
         Assert.Equal(("compensated", "undone"), (ended.Status, ended.Steps[0].Status));
     }
 
@@ -71,15 +69,15 @@ public abstract class SagaOperationTests(dynamic sagas)
         await sagas.DefineAsync("closed", 1, Steps, Token);
         await sagas.StartAsync("closed", "closed", Token);
 
-        Assert.True((bool)(await sagas.PauseAsync("closed", Token)).IsPaused);
+        Assert.True((await sagas.PauseAsync("closed", Token)).IsPaused);
         await sagas.SignalAsync("closed", "other", Token);
         Assert.True(Assert.Single(await ListAsync(new() { Definition = "closed" })).IsPaused);
-        Assert.False((bool)(await sagas.ResumeAsync("closed", Token)).IsPaused);
+        Assert.False((await sagas.ResumeAsync("closed", Token)).IsPaused);
         Assert.Equal(
             ["started", "operator", "signalReceived", "operator"],
             (await HistoryAsync("closed")).Select(row => row.Event)
         );
-        var closed = View((object)await sagas.CloseAsync("closed", "not wanted", Token));
+        var closed = await sagas.CloseAsync("closed", "not wanted", Token);
 
         Assert.Equal(("closedManually", "closed by unnamed: not wanted"), (closed.Status, closed.Reason));
         Assert.NotNull(closed.EndedAt);
@@ -116,45 +114,23 @@ public abstract class SagaOperationTests(dynamic sagas)
         await RefusedAsync("invalid_request", () => IdsAsync(new() { Status = "stucked" }));
         await RefusedAsync("invalid_request", () => IdsAsync(new() { OlderThan = TimeSpan.FromDays(-1) }));
         await RefusedAsync("region_not_found", () => IdsAsync(new() { Region = "mars" }));
-        await Assert.ThrowsAsync<ArgumentException>(() => (Task)sagas.CloseAsync("refusing", " ", Token));
+        await Assert.ThrowsAsync<ArgumentException>(() => sagas.CloseAsync("refusing", " ", Token));
     }
 
-    /// <summary>Returns the code of the exception that a call must throw on this path.</summary>
-    protected abstract Task<string> CodeOfAsync(Func<Task> refused);
+    private static async Task RefusedAsync(string code, Func<Task> call) =>
+        Assert.Equal(code, (await Assert.ThrowsAsync<GrainDbException>(call)).Code);
 
-    /// <summary>Returns the filter in the type of this path.</summary>
-    protected abstract object FilterOf(SagaFilter filter);
+    private async Task<List<SagaHistoryEvent>> HistoryAsync(string id) =>
+        await sagas.HistoryAsync(id, Token).ToListAsync(Token);
 
-    private static SagaView View(object value)
-    {
-        dynamic saga = value;
-        var steps = ((IEnumerable<dynamic>)saga.Steps).Select(step => new StepView(
-            step.Name,
-            step.Status,
-            step.FailedAttempts,
-            step.Input,
-            step.Output
-        ));
-        return new SagaView(saga.Status, saga.Reason, saga.IsCompleted, saga.EndedAt, steps.ToArray());
-    }
-
-    private async Task RefusedAsync(string code, Func<Task> call) => Assert.Equal(code, await CodeOfAsync(call));
-
-    private async Task<List<EventView>> HistoryAsync(string id) =>
-        await ((IAsyncEnumerable<dynamic>)sagas.HistoryAsync(id, Token))
-            .Select(row => new EventView(row.Sequence, row.Event, row.At, row.Step, row.Reason, row.Json))
-            .ToListAsync(Token);
-
-    private async Task<List<ItemView>> ListAsync(SagaFilter filter) =>
-        await ((IAsyncEnumerable<dynamic>)sagas.ListAsync((dynamic)FilterOf(filter), Token))
-            .Select(saga => new ItemView(saga.Id, saga.IsPaused))
-            .ToListAsync(Token);
+    private async Task<List<SagaListItem>> ListAsync(SagaFilter filter) =>
+        await sagas.ListAsync(filter, Token).ToListAsync(Token);
 
     private async Task<List<string>> IdsAsync(SagaFilter filter) =>
         (await ListAsync(filter)).ConvertAll(saga => saga.Id);
 
     /// <summary>Starts a saga with a definition of the same name.</summary>
-    private async Task<SagaView> GetStuckAsync(string id)
+    private async Task<Saga> GetStuckAsync(string id)
     {
         await sagas.DefineAsync(id, 1, Steps, Token);
         await sagas.StartAsync(id, id, new { Lines = new[] { new { Sku = "apple" }, new { Sku = "pear" } } }, Token);
@@ -162,81 +138,19 @@ public abstract class SagaOperationTests(dynamic sagas)
         return await UntilAsync(id, "stuckForward");
     }
 
-    private async Task<SagaView> UntilAsync(string id, string status)
+    private async Task<Saga> UntilAsync(string id, string status)
     {
         using var limit = new CancellationTokenSource(Hanging.Limit);
         using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        SagaView saga;
-        while ((saga = View((object)await sagas.GetAsync(id, Token))).Status != status)
+        Saga saga;
+        while ((saga = await sagas.GetAsync(id, Token)).Status != status)
             await polls.WaitForNextTickAsync(limit.Token);
         return saga;
     }
 
-    private sealed record SagaView(
-        string Status,
-        string? Reason,
-        bool IsCompleted,
-        DateTimeOffset? EndedAt,
-        StepView[] Steps
-    );
+    [Collection(nameof(Databases))]
+    public sealed class InSilo(Databases databases) : SagaOperationTests(databases.InSilo.Sagas);
 
-    private sealed record StepView(
-        string Name,
-        string Status,
-        int FailedAttempts,
-        JsonElement? Input,
-        JsonElement? Output
-    );
-
-    private sealed record EventView(
-        int Sequence,
-        string Event,
-        DateTimeOffset At,
-        string? Step,
-        string? Reason,
-        JsonElement Json
-    );
-
-    private sealed record ItemView(string Id, bool IsPaused);
-}
-
-[Collection(nameof(Databases))]
-public sealed class ClientSagaOperationTests(Databases databases) : SagaOperationTests(databases.Client.Sagas)
-{
-    /// <summary>A program that imports both namespaces and names such a type would no longer compile.</summary>
-    [Fact]
-    public void No_saga_type_has_the_name_of_one_that_a_silo_sees()
-    {
-        static IEnumerable<string> NamesBeside(Type type) =>
-            type
-                .Assembly.ExportedTypes.Where(other => other.Namespace == type.Namespace && !other.IsNested)
-                .Select(other => other.Name);
-
-        Assert.Empty(NamesBeside(typeof(Saga)).Intersect(NamesBeside(typeof(Interfaces.Sagas.SagaSummary))));
-        Assert.Empty(NamesBeside(typeof(Saga)).Intersect(NamesBeside(typeof(Engine.Sagas.SagaEvent))));
-    }
-
-    protected override async Task<string> CodeOfAsync(Func<Task> refused) =>
-        (await Assert.ThrowsAsync<GrainDbException>(refused)).Code;
-
-    protected override object FilterOf(SagaFilter filter) => filter;
-}
-
-[Collection(nameof(Databases))]
-public sealed class LocalSagaOperationTests(Databases databases) : SagaOperationTests(databases.InSilo.Sagas)
-{
-    protected override async Task<string> CodeOfAsync(Func<Task> refused) =>
-        JsonNamingPolicy.SnakeCaseLower.ConvertName(
-            $"{(await Assert.ThrowsAsync<Interfaces.Errors.GrainDbException>(refused)).Failure.Code}"
-        );
-
-    protected override object FilterOf(SagaFilter filter) =>
-        new LocalSagaFilter
-        {
-            Definition = filter.Definition,
-            Status = filter.Status,
-            Step = filter.Step,
-            OlderThan = filter.OlderThan,
-            Region = filter.Region,
-        };
+    [Collection(nameof(Databases))]
+    public sealed class OverHttp(Databases databases) : SagaOperationTests(databases.Client.Sagas);
 }

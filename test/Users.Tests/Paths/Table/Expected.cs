@@ -1,7 +1,5 @@
-using System.Text;
 using System.Text.Json;
-using ClientError = GrainDb.Client.GrainDbException;
-using SiloError = GrainDb.Interfaces.Errors.GrainDbException;
+using GrainDb.Client;
 
 namespace GrainDb.Paths.Tests.Table;
 
@@ -31,9 +29,6 @@ public sealed record Gives(string Text) : Expected
 /// <summary>The database refuses it with this code, about these keys, by default without any effect.</summary>
 public sealed record Refused(string Code, params string[] Keys) : Expected
 {
-    /// <summary>What a released method of the silo throws instead of its <c>GrainDbException</c>.</summary>
-    public Type? InSilo { get; init; }
-
     public string Keyspace { get; init; } = "default";
 
     public string Outcome { get; init; } = "NotApplied";
@@ -45,27 +40,14 @@ public sealed record Refused(string Code, params string[] Keys) : Expected
         var named = ErrorKeys(keys);
         switch (way)
         {
-            case Way.Client:
-                var client = Assert.IsType<ClientError>(thrown);
+            case Way.Client or Way.Silo or Way.TestCluster:
+                var client = Assert.IsType<GrainDbException>(thrown);
                 Assert.Equal((Code, Outcome), (client.Code, $"{client.Outcome}"));
                 Assert.Equal(
                     keys.Select(key => (Keyspace, key)),
                     client.Keys.Select(key => (key.Keyspace, $"{key.Key}"))
                 );
                 Assert.Equal($"{client.Detail} ({Code}, {Outcome}){named}", client.Message);
-                break;
-            case Way.Silo or Way.TestCluster when InSilo is not null:
-                Assert.IsType(InSilo, thrown);
-                Assert.Contains($"({Code}, {Outcome}){named}", thrown.Message, StringComparison.Ordinal);
-                break;
-            case Way.Silo or Way.TestCluster:
-                var silo = Assert.IsType<SiloError>(thrown);
-                Assert.Equal((Code, Outcome), (silo.Code, $"{silo.Outcome}"));
-                Assert.Equal(
-                    keys.Select(key => (Keyspace, key)),
-                    silo.Keys.Select(key => (key.Keyspace, Encoding.UTF8.GetString(key.Key.Span)))
-                );
-                Assert.Equal($"{silo.Detail} ({Code}, {Outcome}){named}", silo.Message);
                 break;
             case Way.Http:
                 var problem = JsonElement.Parse(Assert.IsType<ProblemException>(thrown).Message);
@@ -104,16 +86,12 @@ public sealed record Refused(string Code, params string[] Keys) : Expected
 /// <summary>A method of C# throws exactly this type, and the message names the key and has a text.</summary>
 public sealed record Throws(Type Type, string Key, string Text) : Expected
 {
-    /// <summary>Null if the silo throws the same type as the client.</summary>
-    public Type? InSilo { get; init; }
-
-    /// <summary>For a value of another type, from all methods but those released with another exception.</summary>
-    public static Throws ValueFormat(string key, string type) =>
-        new(typeof(Client.ValueFormatException), key, type) { InSilo = typeof(Interfaces.Values.ValueFormatException) };
+    /// <summary>For a value of another type.</summary>
+    public static Throws ValueFormat(string key, string type) => new(typeof(ValueFormatException), key, type);
 
     public override async Task CheckAsync(Func<Task<string>> run, Way way, Scope scope)
     {
-        var thrown = await Assert.ThrowsAsync(way == Way.Client ? Type : InSilo ?? Type, run);
+        var thrown = await Assert.ThrowsAsync(Type, run);
         Assert.Contains($"'{scope[Key]}'", thrown.Message, StringComparison.Ordinal);
         Assert.Contains(Text, thrown.Message, StringComparison.Ordinal);
     }

@@ -1,10 +1,9 @@
 using GrainDb.Client;
-using GrainDb.Server;
 
 namespace GrainDb.Paths.Tests.Table;
 
 /// <summary>Runs a delegate in an interactive transaction. Gives what it returns.</summary>
-public sealed record Interactive(Func<Calls, Task<string>> Work) : Operation, IInClient, IInSilo
+public sealed record Interactive(Func<Calls, Task<string>> Work) : Operation, IInClient
 {
     /// <summary>A delegate that awaits nothing.</summary>
     public static Interactive Hasty(Action<Calls> work) =>
@@ -36,28 +35,6 @@ public sealed record Interactive(Func<Calls, Task<string>> Work) : Operation, II
                 ),
             new() { RetryFor = Hanging.Limit },
             Ending
-        );
-    }
-
-    public Task<string> RunAsync(LocalDatabase db, Scope scope)
-    {
-        var (numbers, bytes, attempt) = (db.Keyspace<int>(Keyspace), db.Keyspace(Keyspace), 0);
-        return db.TransactAsync(
-            txn =>
-                Work(
-                    new()
-                    {
-                        Attempt = ++attempt,
-                        Put = (key, value) => txn.PutAsync(numbers, scope[key], value),
-                        PutBytes = (key, value, ttl) => txn.PutAsync(bytes, scope[key], value, ttl),
-                        PutOutside = (key, value) => numbers.PutAsync(scope[key], value, cancellationToken: Ending),
-                        Delete = key => txn.DeleteAsync(numbers, scope[key]),
-                        Get = async key => (await txn.GetAsync(numbers, scope[key]))?.Value,
-                        Scan = async () =>
-                            await txn.ScanAsync(numbers, scope[""]).Select(entry => entry.Value).ToListAsync(Ending),
-                    }
-                ),
-            cancellationToken: Ending
         );
     }
 }

@@ -1,6 +1,5 @@
 using GrainDb.Cli.Tests;
 using GrainDb.Client;
-using GrainDb.Server;
 
 namespace GrainDb.Paths.Tests.Table;
 
@@ -15,15 +14,10 @@ public abstract record Operation
     protected static CancellationToken Ending => TestContext.Current.CancellationToken;
 }
 
+/// <summary>Runs over HTTP, in a user's silo, and in a node of the test cluster.</summary>
 public interface IInClient
 {
     Task<string> RunAsync(GrainDbClient db, Scope scope);
-}
-
-/// <summary>Runs in a user's silo, and in a node of the test cluster.</summary>
-public interface IInSilo
-{
-    Task<string> RunAsync(LocalDatabase db, Scope scope);
 }
 
 public interface IOverHttp

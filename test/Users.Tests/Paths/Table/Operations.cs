@@ -1,12 +1,10 @@
-using System.Text;
 using System.Text.Json;
 using GrainDb.Client;
-using GrainDb.Server;
 
 namespace GrainDb.Paths.Tests.Table;
 
 /// <summary>Stores text. Gives nothing.</summary>
-public sealed record Put(string Key, string Text) : Operation, IInClient, IInSilo, IOverHttp, IByCommand
+public sealed record Put(string Key, string Text) : Operation, IInClient, IOverHttp, IByCommand
 {
     public TimeSpan? Ttl { get; init; }
 
@@ -15,12 +13,6 @@ public sealed record Put(string Key, string Text) : Operation, IInClient, IInSil
     public async Task<string> RunAsync(GrainDbClient db, Scope scope)
     {
         await db.Keyspace(Keyspace).PutAsync(scope[Key], Text, Ttl, Ending);
-        return "";
-    }
-
-    public async Task<string> RunAsync(LocalDatabase db, Scope scope)
-    {
-        await db.Keyspace(Keyspace).PutAsync(scope[Key], Encoding.UTF8.GetBytes(Text), Ttl, Ending);
         return "";
     }
 
@@ -43,17 +35,12 @@ public sealed record Put(string Key, string Text) : Operation, IInClient, IInSil
 }
 
 /// <summary>Gives the text of a key, or <see cref="Absent"/>.</summary>
-public sealed record Get(string Key) : Operation, IInClient, IInSilo, IOverHttp, IByCommand
+public sealed record Get(string Key) : Operation, IInClient, IOverHttp, IByCommand
 {
     public const string Absent = "(absent)";
 
     public async Task<string> RunAsync(GrainDbClient db, Scope scope) =>
         (await db.Keyspace(Keyspace).GetAsync(scope[Key], Ending))?.Value.Text ?? Absent;
-
-    public async Task<string> RunAsync(LocalDatabase db, Scope scope) =>
-        await db.Keyspace(Keyspace).GetAsync(scope[Key], Ending) is { } found
-            ? Encoding.UTF8.GetString(found.Value)
-            : Absent;
 
     public async Task<string> RunAsync(Http http, Scope scope)
     {
@@ -81,15 +68,9 @@ public sealed record Get(string Key) : Operation, IInClient, IInSilo, IOverHttp,
 }
 
 /// <summary>Deletes a key. Gives nothing.</summary>
-public sealed record Delete(string Key) : Operation, IInClient, IInSilo, IOverHttp, IByCommand
+public sealed record Delete(string Key) : Operation, IInClient, IOverHttp, IByCommand
 {
     public async Task<string> RunAsync(GrainDbClient db, Scope scope)
-    {
-        await db.Keyspace(Keyspace).DeleteAsync(scope[Key], Ending);
-        return "";
-    }
-
-    public async Task<string> RunAsync(LocalDatabase db, Scope scope)
     {
         await db.Keyspace(Keyspace).DeleteAsync(scope[Key], Ending);
         return "";
@@ -106,15 +87,9 @@ public sealed record Delete(string Key) : Operation, IInClient, IInSilo, IOverHt
 }
 
 /// <summary>Stores a typed value by reflection. Gives nothing.</summary>
-public sealed record PutValue<T>(string Key, T Value) : Operation, IInClient, IInSilo
+public sealed record PutValue<T>(string Key, T Value) : Operation, IInClient
 {
     public async Task<string> RunAsync(GrainDbClient db, Scope scope)
-    {
-        await db.Keyspace<T>(Keyspace).PutAsync(scope[Key], Value, cancellationToken: Ending);
-        return "";
-    }
-
-    public async Task<string> RunAsync(LocalDatabase db, Scope scope)
     {
         await db.Keyspace<T>(Keyspace).PutAsync(scope[Key], Value, cancellationToken: Ending);
         return "";
@@ -122,17 +97,14 @@ public sealed record PutValue<T>(string Key, T Value) : Operation, IInClient, II
 }
 
 /// <summary>Reads a typed value by reflection. Gives its <c>ToString</c>.</summary>
-public sealed record GetValue<T>(string Key) : Operation, IInClient, IInSilo
+public sealed record GetValue<T>(string Key) : Operation, IInClient
 {
     public async Task<string> RunAsync(GrainDbClient db, Scope scope) =>
-        $"{(await db.Keyspace<T>(Keyspace).GetAsync(scope[Key], Ending))!.Value}";
-
-    public async Task<string> RunAsync(LocalDatabase db, Scope scope) =>
         $"{(await db.Keyspace<T>(Keyspace).GetAsync(scope[Key], Ending))!.Value}";
 }
 
 /// <summary>Gives the numbers of all keys of the row, with commas between them.</summary>
-public sealed record ScanNumbers : Operation, IInClient, IInSilo
+public sealed record ScanNumbers : Operation, IInClient
 {
     public async Task<string> RunAsync(GrainDbClient db, Scope scope) =>
         string.Join(
@@ -142,41 +114,21 @@ public sealed record ScanNumbers : Operation, IInClient, IInSilo
                 .Select(entry => entry.Value)
                 .ToListAsync(Ending)
         );
-
-    public async Task<string> RunAsync(LocalDatabase db, Scope scope) =>
-        string.Join(
-            ',',
-            await db.Keyspace<int>(Keyspace)
-                .ScanAsync(scope[""], Ending)
-                .Select(entry => entry.Value)
-                .ToListAsync(Ending)
-        );
 }
 
 /// <summary>Adds one to a number with <c>UpdateAsync</c>. Gives the sum.</summary>
-public sealed record UpdateNumber(string Key, TimeSpan? Ttl = null) : Operation, IInClient, IInSilo
+public sealed record UpdateNumber(string Key, TimeSpan? Ttl = null) : Operation, IInClient
 {
     public async Task<string> RunAsync(GrainDbClient db, Scope scope) =>
         $"{(await db.Keyspace<int>(Keyspace).UpdateAsync(scope[Key], AddOne, Ttl, Ending)).Value}";
 
-    public async Task<string> RunAsync(LocalDatabase db, Scope scope) =>
-        $"{(await db.Keyspace<int>(Keyspace).UpdateAsync(scope[Key], AddOne, Ttl, Ending)).Value}";
-
     private static int AddOne(Entry<int>? found) => (found?.Value ?? 0) + 1;
-
-    private static int AddOne(LocalEntry<int>? found) => (found?.Value ?? 0) + 1;
 }
 
 /// <summary>Gives the numbers of some keys, with commas between them.</summary>
-public sealed record GetNumbers(params string[] Keys) : Operation, IInClient, IInSilo
+public sealed record GetNumbers(params string[] Keys) : Operation, IInClient
 {
     public async Task<string> RunAsync(GrainDbClient db, Scope scope)
-    {
-        var found = await db.Keyspace<int>(Keyspace).GetManyAsync([.. Keys.Select(key => scope[key])], Ending);
-        return string.Join(',', found.Select(entry => entry?.Value));
-    }
-
-    public async Task<string> RunAsync(LocalDatabase db, Scope scope)
     {
         var found = await db.Keyspace<int>(Keyspace).GetManyAsync([.. Keys.Select(key => scope[key])], Ending);
         return string.Join(',', found.Select(entry => entry?.Value));
@@ -184,17 +136,11 @@ public sealed record GetNumbers(params string[] Keys) : Operation, IInClient, II
 }
 
 /// <summary>Stores texts as JSON with <c>PutManyAsync</c>. Gives their number.</summary>
-public sealed record PutMany(params (string Key, string Text)[] Rows) : Operation, IInClient, IInSilo
+public sealed record PutMany(params (string Key, string Text)[] Rows) : Operation, IInClient
 {
     public async Task<string> RunAsync(GrainDbClient db, Scope scope)
     {
         var rows = Rows.Select(row => (new Key(scope[row.Key]), row.Text));
-        return $"{await db.Keyspace<string>(Keyspace).PutManyAsync(rows, cancellationToken: Ending)}";
-    }
-
-    public async Task<string> RunAsync(LocalDatabase db, Scope scope)
-    {
-        var rows = Rows.Select(row => (scope[row.Key], row.Text));
         return $"{await db.Keyspace<string>(Keyspace).PutManyAsync(rows, cancellationToken: Ending)}";
     }
 }
@@ -204,6 +150,24 @@ public sealed record HistoryOfNumber(string Key) : Operation, IInClient
 {
     public async Task<string> RunAsync(GrainDbClient db, Scope scope) =>
         $"{(await db.Keyspace<int>(Keyspace).HistoryAsync(scope[Key], Ending).FirstAsync(Ending)).Value}";
+}
+
+/// <summary>Gives the first change of the row's keys after the oldest version of a key, as a number.</summary>
+public sealed record WatchNumberAfter(string Key) : Operation, IInClient
+{
+    public async Task<string> RunAsync(GrainDbClient db, Scope scope)
+    {
+        var oldest = await db.Keyspace(Keyspace).HistoryAsync(scope[Key], Ending).LastAsync(Ending);
+        var change = await db.Keyspace<int>(Keyspace).WatchAsync(scope[""], oldest.Version, Ending).FirstAsync(Ending);
+        return $"{change.Key}={change.Value}";
+    }
+}
+
+/// <summary>Adds to a number with <c>IncrementAsync</c>. Gives the sum.</summary>
+public sealed record Increment(string Key, long By, TimeSpan? Ttl = null) : Operation, IInClient
+{
+    public async Task<string> RunAsync(GrainDbClient db, Scope scope) =>
+        $"{await db.Keyspace(Keyspace).IncrementAsync(scope[Key], By, Ttl, Ending)}";
 }
 
 /// <summary>Puts and increments keys in one request. Gives nothing.</summary>

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using GrainDb.Client;
 using GrainDb.Paths.Tests.Values;
 
 namespace GrainDb.Paths.Tests.Table;
@@ -25,6 +25,22 @@ public static class Rows
                 (new Delete("a"), ""),
                 (new Get("a"), Get.Absent),
             ],
+            ["increments add up, alone and in a request of several writes"] =
+            [
+                (new Increment("a", 5), "5"),
+                (new Transact([new("b", "7")], "a", "c"), ""),
+                (new Increment("a", -2), "4"),
+                (new ScanNumbers(), "4,7,1"),
+            ],
+            ["the history and a watch have each write"] =
+            [
+                (new Put("a", "1"), ""),
+                (new Put("b", "2"), ""),
+                (new Put("a", "3"), ""),
+                (new HistoryOfNumber("a"), "3"),
+                (new WatchNumberAfter("a"), "b=2"),
+                (new WatchNumberAfter("b"), "a=3"),
+            ],
 
             // Refusals
             ["no such keyspace"] =
@@ -35,10 +51,7 @@ public static class Rows
             ],
             ["a ttl below a second"] =
             [
-                (
-                    new Put("a", "1") { Ttl = TooShort },
-                    new Refused("invalid_request", "a") { InSilo = typeof(ArgumentOutOfRangeException) }
-                ),
+                (new Put("a", "1") { Ttl = TooShort }, new Refused("invalid_request", "a")),
                 (new Get("a"), Get.Absent),
             ],
             ["a value that is too large"] =
@@ -84,6 +97,34 @@ public static class Rows
             [
                 (new Put("b", "text"), ""),
                 (new Transact([], "a", "b"), new Refused("not_an_integer", "b")),
+                (new Get("a"), Get.Absent),
+            ],
+            ["a single increment that is refused"] =
+            [
+                (new Put("text", "text"), ""),
+                (new Increment("text", 1), new Refused("not_an_integer", "text")),
+                (new Increment("a", 1, TooShort), new Refused("invalid_request", "a")),
+                (new Increment(LongKey, 1), new Refused("key_too_large", LongKey)),
+                (new Increment("a", 1) { Keyspace = "missing" }, new Refused("keyspace_not_found")),
+            ],
+            ["the history of what cannot have one"] =
+            [
+                (new HistoryOfNumber(LongKey), new Refused("key_too_large", LongKey)),
+                (new HistoryOfNumber("a") { Keyspace = "missing" }, new Refused("keyspace_not_found")),
+            ],
+            ["a write of a system keyspace in a transaction"] =
+            [
+                (
+                    new Interactive(async txn =>
+                    {
+                        await txn.Delete("a");
+                        return "";
+                    })
+                    {
+                        Keyspace = "system.meta",
+                    },
+                    new Refused("forbidden", "a") { Keyspace = "system.meta" }
+                ),
             ],
             ["a conflict"] = [(new Conflict("hot/1"), new Refused("txn_conflict", "hot/1"))],
             ["a conflict of many keys"] =
@@ -95,26 +136,19 @@ public static class Rows
             ["text that is read as a number"] =
             [
                 (new Put("a", "not json"), ""),
-                (new GetValue<int>("a"), new Throws(typeof(JsonException), "a", "Int32")),
-                (
-                    new Interactive(async txn => $"{await txn.Get("a")}"),
-                    new Throws(typeof(JsonException), "a", "Int32")
-                ),
+                (new GetValue<int>("a"), Throws.ValueFormat("a", "Int32")),
+                (new Interactive(async txn => $"{await txn.Get("a")}"), Throws.ValueFormat("a", "Int32")),
                 (new UpdateNumber("a"), Throws.ValueFormat("a", "Int32")),
                 (new GetNumbers("b", "a"), Throws.ValueFormat("a", "Int32")),
-                (new ScanNumbers(), Throws.ValueFormat("a", "Int32") with { InSilo = typeof(JsonException) }),
-                (
-                    new Interactive(async txn => $"{await txn.Scan()}"),
-                    Throws.ValueFormat("a", "Int32") with
-                    {
-                        InSilo = typeof(JsonException),
-                    }
-                ),
+                (new ScanNumbers(), Throws.ValueFormat("a", "Int32")),
+                (new Interactive(async txn => $"{await txn.Scan()}"), Throws.ValueFormat("a", "Int32")),
             ],
-            ["text in the history of a number"] =
+            ["text in the history and the watch of a number"] =
             [
+                (new Put("a", "1"), ""),
                 (new Put("a", "not json"), ""),
-                (new HistoryOfNumber("a"), new Throws(typeof(JsonException), "a", "Int32")),
+                (new HistoryOfNumber("a"), Throws.ValueFormat("a", "Int32")),
+                (new WatchNumberAfter("a"), Throws.ValueFormat("a", "Int32")),
             ],
 
             // Members of values
@@ -216,7 +250,7 @@ public static class Rows
                         await Assert.ThrowsAnyAsync<Exception>(() => txn.PutBytes("b", [], TooShort));
                         return "";
                     }),
-                    new Refused("invalid_request", "b") { InSilo = typeof(ArgumentOutOfRangeException) }
+                    new Refused("invalid_request", "b")
                 ),
                 (new Get("a"), Get.Absent),
             ],
@@ -236,7 +270,7 @@ public static class Rows
                 (
                     new Interactive(async txn =>
                     {
-                        await Assert.ThrowsAsync<JsonException>(() => txn.Get("a"));
+                        await Assert.ThrowsAsync<ValueFormatException>(() => txn.Get("a"));
                         await txn.Put("a", 1);
                         return "";
                     }),

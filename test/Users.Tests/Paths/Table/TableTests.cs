@@ -1,5 +1,4 @@
 using GrainDb.Cli.Tests;
-using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Paths.Tests.Table;
 
@@ -30,41 +29,10 @@ public sealed class TableTests(Databases databases)
             Assert.Contains(Enum.GetValues<Way>(), way => steps.All(step => Offers(way, step.Operation)))
         );
 
-    [Fact]
-    public async Task The_silo_has_every_code_as_http_has_it()
-    {
-        foreach (var code in Enum.GetValues<Interfaces.Errors.ErrorCode>())
-        {
-            var name = new GrainDbException(Failure.NotApplied(code, "")).Code;
-            await new Http(databases.Node.Http).SendAsync(HttpMethod.Get, $"/problems/{name}");
-        }
-    }
-
-    /// <summary>Takes the whole time limit, because a silo has no other limit for its attempts.</summary>
-    [LongFact]
-    public async Task A_silo_that_meets_conflicts_until_its_time_is_over_names_their_key()
-    {
-        var scope = new Scope();
-        var conflicting = new Interactive(async txn =>
-        {
-            await txn.Get("hot/1");
-            await txn.Put("hot/1", 1);
-            await txn.PutOutside("hot/1", 2);
-            return "";
-        });
-
-        await new Refused("txn_conflict", "hot/1").CheckAsync(
-            () => RunAsync(conflicting, Way.Silo, scope),
-            Way.Silo,
-            scope
-        );
-    }
-
     private static bool Offers(Way way, Operation operation) =>
         way switch
         {
-            Way.Client => operation is IInClient,
-            Way.Silo or Way.TestCluster => operation is IInSilo,
+            Way.Client or Way.Silo or Way.TestCluster => operation is IInClient,
             Way.Http => operation is IOverHttp,
             _ => operation is IByCommand,
         };
@@ -73,8 +41,8 @@ public sealed class TableTests(Databases databases)
         way switch
         {
             Way.Client => ((IInClient)operation).RunAsync(databases.Client, scope),
-            Way.Silo => ((IInSilo)operation).RunAsync(databases.InSilo, scope),
-            Way.TestCluster => ((IInSilo)operation).RunAsync(databases.InCluster, scope),
+            Way.Silo => ((IInClient)operation).RunAsync(databases.InSilo, scope),
+            Way.TestCluster => ((IInClient)operation).RunAsync(databases.InCluster, scope),
             Way.Http => ((IOverHttp)operation).RunAsync(new Http(databases.Node.Http), scope),
             _ => ((IByCommand)operation).RunAsync(new Command(new User($"{databases.Node.Address}")), scope),
         };

@@ -5,8 +5,8 @@ using GrainDb.Client.Tests;
 
 namespace GrainDb.Paths.Tests.Unique;
 
-/// <summary>The code of docs/unique-values.md for the client.</summary>
-public sealed class UniqueGuideTests(ClusterFixture fixture)
+/// <summary>The code of docs/unique-values.md, on both hosts.</summary>
+public abstract class UniqueGuideTests(ClusterFixture fixture)
 {
     private static string Guide => TextOf("docs/unique-values.md").Split("## In a silo")[0];
 
@@ -96,4 +96,9 @@ public sealed class UniqueGuideTests(ClusterFixture fixture)
     private static string Squeeze(string code) => string.Concat(code.Where(each => !char.IsWhiteSpace(each)));
 
     public sealed record User(string Email, string? Team = null, int? Number = null);
+
+    [Collection(nameof(SiloFixture))]
+    public sealed class InSilo(SiloFixture silos) : UniqueGuideTests(silos);
+
+    public sealed class OverHttp(ClusterFixture cluster) : UniqueGuideTests(cluster);
 }

@@ -10,13 +10,13 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
 {
     private readonly WatchedHandler _handler = new();
     private readonly GrainDbClient _db;
-    private readonly ClientUsers _users;
+    private readonly Users _users;
 
     public UniqueRequestTests(ClusterFixture fixture)
         : base(fixture)
     {
         _db = new(new Transport(ClusterFixture.OptionsFor(fixture.Cluster), _handler, TimeProvider.System));
-        _users = (ClientUsers)new ClientUsers(_db, Test).WithEmail();
+        _users = new Users(_db, Test).WithEmail();
     }
 
     public void Dispose()
@@ -28,7 +28,7 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
     [Fact]
     public async Task A_write_that_keeps_its_value_costs_at_most_one_read_more_than_without_the_rule()
     {
-        var plain = new ClientUsers(_db, Test);
+        var plain = new Users(_db, Test);
         await _users.PutManyAsync(("ada", Ada), ("bob", Bob));
         await _users.PutAsync("eve", new("eve@"), TimeSpan.FromHours(1));
         var reservations = await ReservationVersionsAsync();

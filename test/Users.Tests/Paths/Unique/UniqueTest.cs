@@ -1,12 +1,10 @@
 using GrainDb.Client;
 using GrainDb.Client.Tests;
 using GrainDb.Paths.Tests.Table;
-using GrainDb.Server;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Paths.Tests.Unique;
 
-/// <summary>Gives a test its own users in the shared cluster, through the client or through a node.</summary>
+/// <summary>Gives a test its own users in the shared cluster, over HTTP or through a node.</summary>
 public abstract class UniqueTest(ClusterFixture fixture) : IAsyncLifetime
 {
     protected static readonly User Ada = new("ada@example.org"),
@@ -21,7 +19,7 @@ public abstract class UniqueTest(ClusterFixture fixture) : IAsyncLifetime
     protected string Test { get; } = Guid.NewGuid().ToString("N");
 
     /// <summary>A writer that declares no rule.</summary>
-    protected ClientUsers Unbound => new(fixture.Client, Test);
+    protected Users Unbound => new(fixture.Client, Test);
 
     public async ValueTask InitializeAsync() =>
         await fixture.CreateAsync($"/v1/keyspaces/{Users.Keyspace}", """{"partitions":2,"splitKeys":["users/"]}""");
@@ -32,10 +30,7 @@ public abstract class UniqueTest(ClusterFixture fixture) : IAsyncLifetime
         return ValueTask.CompletedTask;
     }
 
-    protected Users Bare(Way way) =>
-        way == Way.Client
-            ? Unbound
-            : new SiloUsers(fixture.Cluster.Nodes[0].Services.GetRequiredService<LocalDatabase>(), Test);
+    protected Users Bare(Way way) => way == Way.Client ? Unbound : new(fixture.InNode, Test);
 
     protected Users Open(Way way) => Bare(way).WithEmail();
 

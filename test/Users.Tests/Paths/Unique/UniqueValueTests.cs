@@ -144,12 +144,15 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
         await Unbound.Own.DeleteRangeAsync(KeyRange.Prefix(users.Prefix), Ending);
 
         await users.PutManyAsync(Rows("new"));
-        var refusal = await Assert.ThrowsAnyAsync<Exception>(() =>
+        var refusal = await Assert.ThrowsAsync<DuplicateValueException>(() =>
             users.PutManyAsync([.. Rows("new")[..250], .. Rows("x")[^1..]])
         );
         await Unbound.PutManyAsync(Rows("same"));
 
-        Assert.Equal((users.Email, $"{users.Prefix}new699", $"{users.Prefix}x699"), users.DuplicateOf(refusal));
+        Assert.Equal(
+            (users.Email, $"{users.Prefix}new699", $"{users.Prefix}x699"),
+            (refusal.Name, $"{refusal.Owner}", $"{refusal.Key}")
+        );
         Assert.Equal(200L, refusal.Data["Stored"]);
         Assert.Equal(700, (await users.VerifyAsync("email")).Count());
     }

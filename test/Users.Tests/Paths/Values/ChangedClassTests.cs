@@ -2,8 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Client;
 using GrainDb.Client.Tests;
-using GrainDb.Server;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Paths.Tests.Values;
 
@@ -18,19 +16,18 @@ public sealed class ChangedClassTests(ClusterFixture fixture)
 
     private string Key => $"{Prefix}1";
 
-    private LocalDatabase Silo => fixture.Cluster.Nodes[0].Services.GetRequiredService<LocalDatabase>();
-
     [Fact]
     public async Task A_release_that_lacks_a_subclass_keeps_it_for_the_release_that_has_it()
     {
         await Open<Post>().PutAsync(Key, new Poll(["a"], Votes: 3), null, Ending);
 
         await Open<OldPost>().UpdateAsync(Key, found => found!.Value with { Tags = ["b"] }, null, Ending);
-        await Silo.Keyspace<OldPost>("default")
+        await fixture
+            .InNode.Keyspace<OldPost>("default")
             .UpdateAsync(Key, found => found!.Value with { Tags = ["c"] }, null, Ending);
 
         Assert.StartsWith("""{"tags":["c"],"$type":""", await StoredAsync(), StringComparison.Ordinal);
-        var local = (await Silo.Keyspace<Post>("default").GetAsync(Key, Ending))!.Value;
+        var local = (await fixture.InNode.Keyspace<Post>("default").GetAsync(Key, Ending))!.Value;
         var queried = (await Open<Post>().Query(Prefix).SingleAsync(Ending)).Value;
         Assert.All([local, queried], post => Assert.Equal((3, null), (Assert.IsType<Poll>(post).Votes, post.Rest)));
     }
@@ -67,7 +64,7 @@ public sealed class ChangedClassTests(ClusterFixture fixture)
 
         await Open<OldPost>().UpdateAsync(Key, found => found!.Value, null, Ending);
 
-        await Assert.ThrowsAsync<JsonException>(() => Open<Listed>().GetAsync(Key, Ending));
+        await Assert.ThrowsAsync<ValueFormatException>(() => Open<Listed>().GetAsync(Key, Ending));
     }
 
     [Fact]

@@ -35,7 +35,9 @@ public sealed partial class MemberTests(Databases databases)
         Assert.Equal(value, await registers.GetAsync(_key, Ending));
         Exception[] others =
         [
-            await Assert.ThrowsAsync<JsonException>(() => _db.EventualKeyspace<int>("cache").GetAsync(_key, Ending)),
+            await Assert.ThrowsAsync<ValueFormatException>(() =>
+                _db.EventualKeyspace<int>("cache").GetAsync(_key, Ending)
+            ),
             await Assert.ThrowsAsync<ValueFormatException>(() => _db.Maps<int>("maps").GetAsync(_key, Ending)),
             await Assert.ThrowsAsync<ValueFormatException>(() =>
                 _db.Registers<int>("registers").GetAsync(_key, Ending)
@@ -191,19 +193,6 @@ public sealed partial class MemberTests(Databases databases)
             .PutAsync(_key, """{"events":[{"$type":"Shop.Refunded"}]}""", cancellationToken: Ending);
 
         await Assert.ThrowsAsync<NotSupportedException>(() => _db.Keyspace<Order>("default").GetAsync(_key, Ending));
-    }
-
-    [Fact]
-    public void The_errors_of_the_silo_make_no_further_name_of_the_client_ambiguous()
-    {
-        var silo = typeof(Interfaces.Errors.GrainDbException);
-        var names = silo
-            .Assembly.ExportedTypes.Where(type => type.Namespace == silo.Namespace)
-            .Select(type => type.Name);
-
-        var both = typeof(GrainDbClient).Assembly.ExportedTypes.Select(type => type.Name).Intersect(names);
-
-        Assert.Equal(["GrainDbException", "Outcome"], both.Order(StringComparer.Ordinal));
     }
 
     [Fact]

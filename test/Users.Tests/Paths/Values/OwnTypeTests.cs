@@ -6,7 +6,7 @@ using GrainDb.Server;
 
 namespace GrainDb.Paths.Tests.Values;
 
-/// <summary>The public types of the client and the silo come back whole from JSON, or a put or a read throws.</summary>
+/// <summary>The public types of the client come back whole from JSON, or a put or a read throws.</summary>
 [Collection(nameof(Databases))]
 public sealed partial class OwnTypeTests(Databases databases)
 {
@@ -56,14 +56,6 @@ public sealed partial class OwnTypeTests(Databases databases)
             OlderThan = TimeSpan.FromDays(1),
             Region = "r",
         },
-        new LocalSagaFilter
-        {
-            Status = "s",
-            Definition = "d",
-            Step = "s",
-            OlderThan = TimeSpan.FromDays(1),
-            Region = "r",
-        },
         new TransactionOptions
         {
             Isolation = Isolation.Serializable,
@@ -73,8 +65,7 @@ public sealed partial class OwnTypeTests(Databases databases)
             Session = new("dG9rZW4"),
         },
         new Interfaces.Keys.Timestamp(ulong.MaxValue - 1),
-        Client.Ttl.Keep,
-        Server.Ttl.Keep,
+        Ttl.Keep,
     ];
 
     private static readonly JsonNamingPolicy?[] Policies =
@@ -107,11 +98,7 @@ public sealed partial class OwnTypeTests(Databases databases)
     [Fact]
     public async Task Data_comes_back_whole_without_a_description()
     {
-        var local = databases.InCluster.Keyspace<int>("default");
-        await local.PutAsync(_key, 1, TimeSpan.FromHours(1), Ending);
-        var page = await local.Query(_key).PageAsync(1, cursor: null, Ending);
-
-        foreach (var value in Whole.Append(page).Append(page.Items[0]))
+        foreach (var value in Whole)
             Assert.Equal(Describe(value), Describe((object)await StoreAndReadAsync((dynamic)value)));
     }
 
@@ -123,13 +110,11 @@ public sealed partial class OwnTypeTests(Databases databases)
         object[] others =
         [
             KeyRange.Prefix("a"),
-            LocalKeyRange.Prefix("a"),
             ReadLevel.Eventual,
             await databases.Client.TransactAsync(request, Ending),
         ];
-        var page = await databases.InCluster.Keyspace<int>("default").Query(_key).PageAsync(1, cursor: null, Ending);
 
-        foreach (var value in others.Append(page).Append(page.Items[0]))
+        foreach (var value in others)
             Assert.All(AllOptions, options => Assert.Throws<NotSupportedException>(() => RoundTrip(value, options)));
         foreach (var value in others)
             await Assert.ThrowsAsync<NotSupportedException>(() => (Task)StoreAndReadAsync((dynamic)value));
@@ -188,13 +173,11 @@ public sealed partial class OwnTypeTests(Databases databases)
     [JsonSerializable(typeof(Saga))]
     [JsonSerializable(typeof(SagaListItem))]
     [JsonSerializable(typeof(SagaFilter))]
-    [JsonSerializable(typeof(LocalSagaFilter))]
     [JsonSerializable(typeof(TransactionOptions))]
+    [JsonSerializable(typeof(Interfaces.Keys.Timestamp))]
     [JsonSerializable(typeof(KeyRange))]
-    [JsonSerializable(typeof(LocalKeyRange))]
     [JsonSerializable(typeof(ReadLevel))]
     [JsonSerializable(typeof(TransactionRequest))]
     [JsonSerializable(typeof(TransactionResult))]
-    [JsonSerializable(typeof(LocalPage<int>))]
     private sealed partial class OwnTypesJson : JsonSerializerContext;
 }

@@ -1,3 +1,5 @@
+using GrainDb.Client;
+
 namespace GrainDb.Paths.Tests.Values;
 
 [Collection(nameof(Databases))]
@@ -43,7 +45,10 @@ public sealed class RandomValueTests(Databases databases)
                 Record.ExceptionAsync(() => silo.PutAsync(ofSilo, value, cancellationToken: Ending)).AsTask()
             );
 
-            var stored = await databases.InCluster.Keyspace("default").ScanAsync($"{key}/", Ending).ToListAsync(Ending);
+            var stored = await databases
+                .InCluster.Keyspace("default")
+                .ScanAsync(KeyRange.Prefix($"{key}/"))
+                .ToListAsync(Ending);
             IsRefused = refusals.Any(refusal => refusal is not null);
             if (IsRefused)
             {
