@@ -149,7 +149,7 @@ public sealed partial class KeyMemberTests(Databases databases)
             c => c.Parent != null
         );
         await AssertFindsAsync(
-            _db.Keyspace("default", (JsonTypeInfo<Comment>)everywhere.GetTypeInfo(typeof(Comment))),
+            _db.Keyspace("default", everywhere.GetTypeInfo<Comment>()),
             c => c.Links != null && c.Links.Contains(one),
             c => c.Links != null && c.Links.Any(link => link != one)
         );
@@ -248,7 +248,7 @@ public sealed partial class KeyMemberTests(Databases databases)
         resolver switch
         {
             "generated" => _db.Keyspace("default", (JsonTypeInfo<T>)CommentJson.Default.GetTypeInfo(typeof(T))!),
-            "reflected" => _db.Keyspace("default", (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T))),
+            "reflected" => _db.Keyspace("default", JsonSerializerOptions.Web.GetTypeInfo<T>()),
             _ => _db.Keyspace<T>("default"),
         };
 

@@ -56,7 +56,7 @@ public sealed partial class MemberTests(Databases databases)
     public async Task A_tuple_that_the_users_description_would_empty_is_refused_at_any_depth()
     {
         var (type, value) = (WithoutFields.Default.Route, new Route([new() { ["a"] = (1, 2) }], new()));
-        var reflected = (JsonTypeInfo<object>)JsonSerializerOptions.Web.GetTypeInfo(typeof(object));
+        var reflected = JsonSerializerOptions.Web.GetTypeInfo<object>();
         Func<Task>[] puts =
         [
             () => _db.Keyspace("default", type).PutAsync(_key, value, cancellationToken: Ending),
