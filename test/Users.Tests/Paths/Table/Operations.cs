@@ -240,6 +240,9 @@ public sealed record Conflict(params string[] Keys) : Operation, IInClient, IOve
     public async Task<string> RunAsync(Http http, Scope scope)
     {
         var id = JsonElement.Parse(await http.SendAsync(HttpMethod.Post, "/v1/txn", "{}")).GetProperty("id");
+
+        // A read moves the leader's clock to the snapshot. Without it, a later write may still fall into the snapshot.
+        await http.SendAsync(HttpMethod.Get, $"/v1/txn/{id}/kv/{Keyspace}?prefix={scope[""]}");
         foreach (var key in Keys)
         {
             await http.SendAsync(HttpMethod.Put, $"/v1/txn/{id}/kv/{Keyspace}/{scope[key]}", "1");
