@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using GrainDb.Client;
 using GrainDb.Testing;
 using Microsoft.AspNetCore.Identity;

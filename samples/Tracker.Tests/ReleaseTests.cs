@@ -1,6 +1,5 @@
 extern alias next;
 
-using System.Net.Http.Json;
 using GrainDb.Client;
 using GrainDb.Testing;
 using Microsoft.AspNetCore.Mvc.Testing;

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using GrainDb.Testing;
 using Microsoft.AspNetCore.Mvc.Testing;
 using Xunit;

@@ -397,7 +397,7 @@ public sealed class GrainDbClient : IDisposable
     {
         var attempts = new TransactionAttempts<QualifiedKey>(
             options.UseClaims ? options.Claim ?? [] : null,
-            Backend.IsOwnNode ? options.ChosenRetryFor ?? Backend.Timeout : options.RetryFor,
+            options.RetryTimeAt(Backend),
             static key => key.Keyspace,
             () => DelegatePace.Of(callersWork),
             Backend.Time

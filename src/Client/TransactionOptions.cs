@@ -1,8 +1,12 @@
+using GrainDb.Client.Core.Backend;
+
 namespace GrainDb.Client;
 
 /// <summary>How an interactive transaction runs.</summary>
 public sealed class TransactionOptions
 {
+    private readonly TimeSpan? _retryFor;
+
     /// <summary>What else may happen meanwhile.</summary>
     public Isolation Isolation { get; init; }
 
@@ -28,11 +32,11 @@ public sealed class TransactionOptions
     /// </summary>
     public TimeSpan RetryFor
     {
-        get => ChosenRetryFor ?? TimeSpan.FromSeconds(30);
-        init => ChosenRetryFor = value;
+        get => _retryFor ?? TimeSpan.FromSeconds(30);
+        init => _retryFor = value;
     }
 
-    internal TimeSpan? ChosenRetryFor { get; private init; }
+    internal TimeSpan RetryTimeAt(IBackend backend) => backend.IsOwnNode ? _retryFor ?? backend.Timeout : RetryFor;
 
     /// <summary>
     /// A session whose later reads see what the transaction wrote. By default that of the first keyspace in the

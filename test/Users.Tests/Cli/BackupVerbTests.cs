@@ -1,4 +1,4 @@
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Server;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,5 +1,5 @@
 using GrainDb.Client;
-using GrainDb.Grains.Hosting;
+using GrainDb.Engine.Storage;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

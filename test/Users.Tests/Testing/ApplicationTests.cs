@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
 using GrainDb.Client;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Server;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Net;
-using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 

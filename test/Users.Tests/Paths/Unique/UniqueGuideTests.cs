@@ -8,7 +8,7 @@ namespace GrainDb.Paths.Tests.Unique;
 /// <summary>The code of docs/unique-values.md, on both hosts.</summary>
 public abstract class UniqueGuideTests(ClusterFixture fixture)
 {
-    private static string Guide => TextOf("docs/unique-values.md").Split("## In a silo")[0];
+    private static string Guide => TextOf("docs/unique-values.md").Split("## Grain states")[0];
 
     private StringWriter Console => field ??= new();
 
