@@ -55,7 +55,7 @@ public sealed partial class Keyspace<T>
             {
                 // The source may use its buffers again for the next row.
                 var (key, blob) = (row.Key.Copy(), Format.Write(row.Key, row.Value));
-                return (key, blob with { Bytes = blob.Bytes.ToArray() }, key.Bytes.Length + blob.Bytes.Length);
+                return (key, blob, key.Bytes.Length + blob.Bytes.Length);
             }),
             Rules.Length,
             batch =>

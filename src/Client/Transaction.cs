@@ -311,7 +311,7 @@ public sealed class Transaction
 
     private Task SendAsync(KeyChange change, CancellationToken cancellationToken)
     {
-        _attempts.Note(change.Key.Copy(), isWritten: true);
+        _attempts.Note(change.Key, isWritten: true);
         return Open.WriteAsync(change, cancellationToken);
     }
 }

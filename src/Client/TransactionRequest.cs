@@ -265,7 +265,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
         _firstBackend ??= keyspace.Backend;
         _firstBackend.RequireSameHost(keyspace.Backend);
         _firstSession ??= keyspace.View.Session;
-        return new(keyspace.Name, key);
+        return new(keyspace.Name, key.Copy()); // the caller may use its buffer for the next key
     }
 
     private TransactionRequest Check<T>(Keyspace<T> keyspace, Key key, KeyCondition condition)

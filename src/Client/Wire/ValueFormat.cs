@@ -65,11 +65,17 @@ internal sealed class BlobFormat : ValueFormat<Blob>
 
     public override bool KeepsBytes => true;
 
-    /// <summary>Refuses a media type that no header could carry, so that both hosts throw the same.</summary>
+    /// <summary>
+    /// Copies the bytes, because the caller may fill its buffer again before the write is sent. Refuses a media type
+    /// that no header could carry, so that both hosts throw the same.
+    /// </summary>
     public override Blob Write(Blob value) =>
         value.MediaType.AsSpan().ContainsAnyExceptInRange(' ', '~')
             ? throw new ArgumentException("The media type has characters other than printable ASCII.", nameof(value))
-            : value;
+            : value with
+            {
+                Bytes = value.Bytes.ToArray(),
+            };
 
     public override Blob Read(Blob stored) => stored;
 }

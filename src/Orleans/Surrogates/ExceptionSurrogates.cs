@@ -21,18 +21,20 @@ internal sealed class ExceptionSurrogates
             value.Outcome,
             value.Detail,
             [.. value.Keys.Select(key => (key.Keyspace, key.Key.Bytes.ToArray()))],
-            value.Stored
+            value.Stored,
+            value.Failure.IsTemporary
         );
 
     /// <summary>
-    /// The failure arrives neither final nor temporary. It is that of the grain's call, and must not steer the retries
-    /// of a transaction or a lock in the caller.
+    /// The failure does not arrive as final: that holds for the attempts of the grain's call, and not for a transaction
+    /// of its caller. It stays temporary, so that a saga's step which has called the grain is tried again.
     /// </summary>
     public GrainDbException ConvertFromSurrogate(in FailureSurrogate surrogate)
     {
         var failure = new Failure(surrogate.Code, surrogate.Outcome, surrogate.Detail)
         {
             Keys = [.. surrogate.Keys.Select(key => new QualifiedKey(key.Keyspace, new(key.Key)))],
+            IsTemporary = surrogate.IsTemporary,
         };
         return surrogate.Trail.AddTo(
             new GrainDbException(failure, surrogate.Trail.Inner) { Stored = surrogate.Stored }
@@ -72,7 +74,8 @@ internal readonly record struct FailureSurrogate(
     [property: Id(2)] Outcome Outcome,
     [property: Id(3)] string Detail,
     [property: Id(4)] (string Keyspace, byte[] Key)[] Keys,
-    [property: Id(5)] long Stored
+    [property: Id(5)] long Stored,
+    [property: Id(6)] bool IsTemporary
 );
 
 [GenerateSerializer, Immutable, Alias("graindb.client-duplicate")]

@@ -46,6 +46,7 @@ internal sealed class NodeKeys(NodeAccess node) : IKeyBackend
 
         async ValueTask<WriteReply> WriteOnceAsync(TimeSpan left)
         {
+            CheckSession(session);
             var asked = ToWrite(change, condition);
             var (keyspace, write, _) = asked;
 
@@ -104,6 +105,7 @@ internal sealed class NodeKeys(NodeAccess node) : IKeyBackend
             new("delete_range", view.Keyspace),
             async left =>
             {
+                CheckSession(view.Session);
                 KeyAddress.RefuseSystem(view.Keyspace);
                 var interval = ToInterval(range);
                 RangeDeletion.RefuseMistakes(

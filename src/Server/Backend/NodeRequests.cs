@@ -19,6 +19,9 @@ internal static class NodeRequests
     /// <summary>The highest timestamp that a session has seen; zero for none.</summary>
     public static Timestamp SeenBy(Session? session) => SessionToken.Parse(session?.Token);
 
+    /// <summary>Refuses a damaged token before a write. Afterwards the refusal would deny its effect.</summary>
+    public static void CheckSession(Session? session) => _ = SeenBy(session);
+
     public static ReadConsistency ToConsistency(ReadView view) =>
         view.Level.Header is { } level
             ? Consistency.ParseRead(level, SeenBy(view.Session))

@@ -64,7 +64,12 @@ internal sealed class NodeTransaction(
         var result = await CallAsync(
             new("commit"),
             async (id, left, token) =>
-                (await node.Transactions.CommitAsync(id, apiKeyId: null, idempotency: null, left, token)).OrThrow(),
+            {
+                NodeRequests.CheckSession(session);
+                return (
+                    await node.Transactions.CommitAsync(id, apiKeyId: null, idempotency: null, left, token)
+                ).OrThrow();
+            },
             cancellationToken
         );
         NodeReplies.Advance(session, result.CommitTimestamp);

@@ -23,11 +23,24 @@ internal sealed class NodeTransactions(NodeAccess node) : ITransactionBackend
 
     public async Task<TransactionReply> TransactAsync(TransactionPlan plan, CancellationToken cancellationToken)
     {
-        var result = await node.CallAsync(
-            new("transact"),
-            left => RepeatedTransaction.RunAsync(node, ToRequest(plan), left, cancellationToken),
-            cancellationToken
-        );
+        TransactResult result;
+        try
+        {
+            result = await node.CallAsync(
+                new("transact"),
+                left => RepeatedTransaction.RunAsync(node, ToRequest(plan), left, cancellationToken),
+                cancellationToken
+            );
+        }
+        catch (GrainDbException refusal)
+            when (plan is { IsRepetition: true, Writes.Count: > 0 }
+                && refusal.Failure is { Outcome: Client.Outcome.NotApplied, IsFinal: false }
+            )
+        {
+            // A node that is not ready, for example, knows nothing of the earlier call, which may have committed.
+            throw new GrainDbException(refusal.Failure with { Outcome = Client.Outcome.Unknown });
+        }
+
         NodeReplies.Advance(plan.Session, result.CommitTimestamp);
         return new(
             result.Committed ? result.CommitTimestamp.ToString() : null,
@@ -132,6 +145,7 @@ internal sealed class NodeTransactions(NodeAccess node) : ITransactionBackend
 
     private TransactRequest ToRequest(TransactionPlan plan)
     {
+        CheckSession(plan.Session);
         TransactBinder.CheckCounts(
             plan.Checks.Count,
             plan.Reads.Count,

@@ -84,7 +84,7 @@ internal sealed class HostedMember(MemberOptions options, NodeOptions node, ISer
                     await ApiKeysApi.RecordCreationAsync(services.GetRequiredService<IAuditLog>(), key.Name, key);
                 Member.Directory.FirstKey = null;
             }
-            catch (Exception exception) when (exception is GrainDbException or IOException)
+            catch (Exception exception) when (exception is NodeException or IOException)
             {
                 await Task.Delay(RetryPause, stopping);
             }

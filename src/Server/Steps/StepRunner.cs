@@ -69,7 +69,8 @@ internal sealed class StepRunner(
 
     /// <summary>Whether the database failed, and not the step.</summary>
     private static bool IsPassing(GrainDbException exception) =>
-        exception.Failure.IsTemporary || exception.Outcome != Outcome.NotApplied;
+        exception.Failure is { IsTemporary: true } or { EndsTransaction: true }
+        || exception.Outcome != Outcome.NotApplied;
 
     private async Task<SagaCallResult> CallAsync(RegisteredStep step, SagaCall call, StepContext context)
     {

@@ -80,6 +80,21 @@ public sealed class StepCallTests(BankNodes nodes)
         Assert.Equal((0, 0), await nodes.EffectsAsync("refused"));
     }
 
+    [Fact]
+    public async Task A_step_whose_transaction_has_ended_runs_again_in_the_same_call()
+    {
+        _bank.Scripts["expired"] = async run =>
+        {
+            _bank.Scripts.TryRemove("expired", out _);
+            await run.Transaction!.Open.RollBackAsync();
+        };
+
+        Assert.Equal(SagaCallStatus.Completed, (await CallAsync(0, "expired")).Status);
+
+        Assert.Equal(2, _bank.RunsOf("expired").Count);
+        Assert.Equal((1, 0), await nodes.EffectsAsync("expired"));
+    }
+
     /// <summary>Otherwise the saga would turn back without undoing the effect.</summary>
     [Fact]
     public async Task A_rejection_yields_to_a_call_that_committed_meanwhile()

@@ -55,6 +55,14 @@ public sealed class StartTests
 
         Assert.Equal(("unavailable", Outcome.NotApplied), (refusal.Code, refusal.Outcome));
         Assert.StartsWith("the node is not ready: ", refusal.Message, StringComparison.Ordinal);
+        var repetition = new TransactionRequest { IdempotencyKey = "sent before", IsRepetition = true };
+        var doubt = await Assert.ThrowsAsync<GrainDbException>(() =>
+            silo.Db.TransactAsync(
+                repetition.Delete(silo.Db.Keyspace("default"), "k"),
+                TestContext.Current.CancellationToken
+            )
+        );
+        Assert.Equal(("unavailable", Outcome.Unknown), (doubt.Code, doubt.Outcome));
         var report = await silo.Get<HealthCheckService>().CheckHealthAsync(TestContext.Current.CancellationToken);
         Assert.Equal(HealthStatus.Unhealthy, report.Entries["graindb"].Status);
     }

@@ -78,6 +78,9 @@ internal readonly record struct KeyRead(StoredRow? Row, long Snapshot);
 /// <summary>A put, an increment, or with neither a value nor an amount a deletion.</summary>
 internal sealed record KeyChange(QualifiedKey Key, Blob? Value, TimeSpan? Ttl)
 {
+    /// <summary>A copy, because the caller may fill its buffer again before the change is sent.</summary>
+    public QualifiedKey Key { get; } = Key with { Key = Key.Key.Copy() };
+
     /// <summary>The id of the lease of a put; null for none.</summary>
     public string? Lease { get; init; }
 

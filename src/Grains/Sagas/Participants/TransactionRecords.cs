@@ -56,5 +56,7 @@ internal sealed class TransactionRecords(OpenTransactions open)
     /// <summary>The transaction is gone if the step has paused for too long, or has caught a conflict.</summary>
     private TransactionCoordinator Find(TransactionId transaction) =>
         open.Find(transaction)
-        ?? throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"transaction {transaction} is over"));
+        ?? throw new GrainDbException(
+            Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {transaction} is over")
+        );
 }
