@@ -1,7 +1,6 @@
 using CsCheck;
 using GrainDb.Histories.Linearizability;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Histories.Tests;
 

@@ -1,6 +1,5 @@
 using GrainDb.Histories.Linearizability;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Histories.Tests;
 

@@ -2,7 +2,6 @@ using System.Text.Json;
 using GrainDb.Providers.Storage;
 using Newtonsoft.Json.Linq;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

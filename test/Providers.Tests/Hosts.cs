@@ -10,7 +10,6 @@ using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Serialization;
 using Orleans.Storage;
-using Xunit;
 
 [assembly: AssemblyFixture(typeof(GrainDb.Providers.Tests.Hosts))]
 

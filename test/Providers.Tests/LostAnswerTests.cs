@@ -6,7 +6,6 @@ using GrainDb.Providers.Rows;
 using GrainDb.Providers.Storage;
 using GrainDb.Server.Backend;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

@@ -2,7 +2,6 @@ using System.Net;
 using GrainDb.Providers.Clustering;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

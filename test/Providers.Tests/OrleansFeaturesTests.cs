@@ -4,7 +4,6 @@ using Orleans.Providers;
 using Orleans.Streams;
 using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

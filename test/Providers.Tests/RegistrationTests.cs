@@ -9,7 +9,6 @@ using GrainDb.Server;
 using Microsoft.Extensions.Hosting;
 using Orleans.Storage;
 using Orleans.Streams;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

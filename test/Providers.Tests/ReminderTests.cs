@@ -1,7 +1,6 @@
 using GrainDb.Providers.Reminders;
 using GrainDb.Providers.Rows;
 using Microsoft.Extensions.Logging.Abstractions;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

@@ -1,5 +1,4 @@
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

@@ -3,7 +3,6 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Providers.Rows;
 using Orleans.Serialization;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

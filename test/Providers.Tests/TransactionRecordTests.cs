@@ -7,7 +7,6 @@ using Orleans.GrainReferences;
 using Orleans.Serialization;
 using Orleans.Storage;
 using Orleans.Transactions;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

@@ -1,7 +1,6 @@
 using GrainDb.Client;
 using Orleans.Storage;
 using Orleans.Streams;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

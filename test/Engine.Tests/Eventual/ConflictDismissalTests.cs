@@ -3,7 +3,6 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

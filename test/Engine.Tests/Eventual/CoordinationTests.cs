@@ -2,7 +2,6 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

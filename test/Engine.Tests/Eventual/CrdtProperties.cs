@@ -1,7 +1,6 @@
 using CsCheck;
 using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Eventual;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

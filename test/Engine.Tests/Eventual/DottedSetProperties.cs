@@ -4,7 +4,6 @@ using CsCheck;
 using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

@@ -6,7 +6,6 @@ using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

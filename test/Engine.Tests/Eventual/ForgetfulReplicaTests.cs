@@ -2,7 +2,6 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

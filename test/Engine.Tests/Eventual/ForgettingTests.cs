@@ -4,7 +4,6 @@ using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation.Disks;
-using Xunit;
 using static GrainDb.Engine.Tests.Eventual.ReplicaRig;
 
 namespace GrainDb.Engine.Tests.Eventual;

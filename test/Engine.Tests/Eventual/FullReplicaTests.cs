@@ -3,7 +3,6 @@ using GrainDb.Engine.Tests.Memory;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

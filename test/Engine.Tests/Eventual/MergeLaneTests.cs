@@ -1,6 +1,5 @@
 using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Eventual;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

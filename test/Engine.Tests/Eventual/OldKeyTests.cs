@@ -2,7 +2,6 @@ using System.Text;
 using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

@@ -2,7 +2,6 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

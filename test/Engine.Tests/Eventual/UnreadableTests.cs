@@ -8,7 +8,6 @@ using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Disks;
-using Xunit;
 using static GrainDb.Engine.Tests.Eventual.ReplicaRig;
 
 namespace GrainDb.Engine.Tests.Eventual;

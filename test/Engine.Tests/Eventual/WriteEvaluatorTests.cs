@@ -3,7 +3,6 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 

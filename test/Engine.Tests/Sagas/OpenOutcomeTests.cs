@@ -1,6 +1,5 @@
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Sagas;
 

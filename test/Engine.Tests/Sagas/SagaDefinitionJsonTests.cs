@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Sagas;
 

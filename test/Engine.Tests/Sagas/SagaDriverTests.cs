@@ -1,7 +1,6 @@
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Errors;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Sagas;
 

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Sagas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Sagas;
 

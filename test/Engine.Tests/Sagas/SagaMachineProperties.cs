@@ -1,7 +1,6 @@
 using System.Text.Json;
 using CsCheck;
 using GrainDb.Engine.Sagas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Sagas;
 

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using GrainDb.Engine.Sagas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Sagas;
 

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Time;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Time;
 

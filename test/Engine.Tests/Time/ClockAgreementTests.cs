@@ -1,7 +1,6 @@
 using CsCheck;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Time;
 

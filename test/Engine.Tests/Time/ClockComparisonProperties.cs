@@ -1,7 +1,6 @@
 using System.Globalization;
 using CsCheck;
 using GrainDb.Engine.Time;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Time;
 

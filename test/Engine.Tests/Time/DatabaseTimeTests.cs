@@ -3,7 +3,6 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Time;
 

@@ -2,7 +2,6 @@ using CsCheck;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Time;
 

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Time;
 

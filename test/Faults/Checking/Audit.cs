@@ -4,7 +4,6 @@ using System.Net;
 using System.Text.Json;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Checking;
 

@@ -1,5 +1,4 @@
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Checking;
 

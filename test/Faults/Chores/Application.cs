@@ -1,7 +1,6 @@
 using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Eventual;
-using Xunit;
 
 namespace GrainDb.Faults.Chores;
 

@@ -5,7 +5,6 @@ using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Eventual;
 using GrainDb.Faults.Recording;
 using GrainDb.Faults.Scenarios;
-using Xunit;
 
 namespace GrainDb.Faults.Chores;
 

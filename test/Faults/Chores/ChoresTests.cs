@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text.Json;
 using GrainDb.Client;
 using GrainDb.Faults.Clusters;
-using Xunit;
 
 namespace GrainDb.Faults.Chores;
 

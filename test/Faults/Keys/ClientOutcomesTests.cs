@@ -4,7 +4,6 @@ using System.Net;
 using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Scenarios;
-using Xunit;
 
 namespace GrainDb.Faults.Keys;
 

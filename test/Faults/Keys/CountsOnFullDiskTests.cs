@@ -2,7 +2,6 @@ using System.Net;
 using GrainDb.Client;
 using GrainDb.Faults.Recording;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Faults.Keys;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Keys;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text;
 using GrainDb.Faults.Clusters;
-using Xunit;
 
 namespace GrainDb.Faults.Keys;
 

@@ -3,7 +3,6 @@ using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Eventual;
 using GrainDb.Faults.Scenarios;
-using Xunit;
 
 namespace GrainDb.Faults.Keys;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using GrainDb.Client;
 using GrainDb.LockHolder;
-using Xunit;
 
 namespace GrainDb.Faults.Locks;
 

@@ -3,7 +3,6 @@ using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Scenarios;
 using GrainDb.LockHolder;
-using Xunit;
 
 namespace GrainDb.Faults.Locks;
 

@@ -1,6 +1,5 @@
 using GrainDb.Client;
 using GrainDb.Faults.Clusters;
-using Xunit;
 
 namespace GrainDb.Faults.Locks;
 

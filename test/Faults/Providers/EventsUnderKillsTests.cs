@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using GrainDb.OrleansApp;
-using Xunit;
 using static GrainDb.Faults.Providers.OwnNodeSilos;
 
 namespace GrainDb.Faults.Providers;

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using GrainDb.Faults.Scenarios;
 using GrainDb.OrleansApp;
-using Xunit;
 using static GrainDb.Faults.Providers.OwnNodeSilos;
 
 namespace GrainDb.Faults.Providers;

@@ -1,5 +1,4 @@
 using GrainDb.OrleansApp;
-using Xunit;
 
 namespace GrainDb.Faults.Providers;
 

@@ -4,7 +4,6 @@ using System.Net;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Scenarios;
 using GrainDb.OrleansApp;
-using Xunit;
 
 namespace GrainDb.Faults.Providers;
 

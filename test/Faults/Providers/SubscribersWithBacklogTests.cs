@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net;
 using GrainDb.Client;
 using GrainDb.OrleansApp;
-using Xunit;
 
 namespace GrainDb.Faults.Providers;
 

@@ -1,5 +1,4 @@
 using GrainDb.OrleansApp;
-using Xunit;
 using static GrainDb.Faults.Providers.OwnNodeSilos;
 
 namespace GrainDb.Faults.Providers;

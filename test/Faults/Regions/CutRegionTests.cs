@@ -1,7 +1,6 @@
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
 using GrainDb.Faults.Sagas;
-using Xunit;
 
 namespace GrainDb.Faults.Regions;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text;
 using GrainDb.Faults.Clusters;
-using Xunit;
 
 namespace GrainDb.Faults.Regions;
 

@@ -1,6 +1,5 @@
 using GrainDb.Faults.Recording;
 using GrainDb.Faults.Scenarios;
-using Xunit;
 
 namespace GrainDb.Faults.Regions;
 

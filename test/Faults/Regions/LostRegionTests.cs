@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Regions;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Eventual;
-using Xunit;
 
 namespace GrainDb.Faults.Regions;
 

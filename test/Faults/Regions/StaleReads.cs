@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Net;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Regions;
 

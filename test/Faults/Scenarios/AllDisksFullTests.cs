@@ -1,7 +1,6 @@
 using System.Net;
 using GrainDb.Faults.Clusters;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

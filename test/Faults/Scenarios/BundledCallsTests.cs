@@ -1,7 +1,6 @@
 using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -3,7 +3,6 @@ using System.Diagnostics;
 using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Eventual;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -1,6 +1,5 @@
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

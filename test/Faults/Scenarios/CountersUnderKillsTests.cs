@@ -2,7 +2,6 @@ using System.Diagnostics;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Eventual;
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

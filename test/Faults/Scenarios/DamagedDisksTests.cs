@@ -1,5 +1,4 @@
 using GrainDb.Faults.Clusters;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net;
 using GrainDb.Faults.Recording;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -3,7 +3,6 @@ using System.Globalization;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Eventual;
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

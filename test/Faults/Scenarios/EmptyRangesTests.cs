@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
 using GrainDb.Faults.Transactions;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -5,7 +5,6 @@ using GrainDb.Faults.Recording;
 using GrainDb.Faults.Transactions;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -4,7 +4,6 @@ using System.Text.Json;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Eventual;
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using GrainDb.Faults.Checking;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -4,7 +4,6 @@ using System.Text.RegularExpressions;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

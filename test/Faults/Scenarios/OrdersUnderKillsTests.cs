@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using GrainDb.Faults.Clusters;
 using GrainDb.LoadTool.Orders;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

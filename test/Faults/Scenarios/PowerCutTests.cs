@@ -1,7 +1,6 @@
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

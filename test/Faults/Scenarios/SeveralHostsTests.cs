@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using GrainDb.Faults.Clusters;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using GrainDb.Faults.Clusters;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

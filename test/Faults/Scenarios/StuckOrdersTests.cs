@@ -2,7 +2,6 @@ using System.Text.Json;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
 using GrainDb.Faults.Sagas;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

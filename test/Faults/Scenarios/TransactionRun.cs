@@ -4,7 +4,6 @@ using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
 using GrainDb.Faults.Transactions;
 using GrainDb.Histories.Isolation;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

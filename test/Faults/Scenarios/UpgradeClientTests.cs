@@ -2,7 +2,6 @@ using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Keys;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using GrainDb.Client;
 using GrainDb.Faults.Clusters;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

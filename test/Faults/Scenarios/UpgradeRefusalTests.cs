@@ -1,7 +1,6 @@
 using System.Net;
 using System.Security.Cryptography;
 using GrainDb.Faults.Clusters;
-using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 

@@ -1,6 +1,5 @@
 using GrainDb.Faults.Clusters;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Faults.Volumes;
 

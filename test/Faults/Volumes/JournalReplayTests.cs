@@ -2,7 +2,6 @@ using System.Net;
 using System.Text;
 using GrainDb.Faults.Clusters;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Faults.Volumes;
 

@@ -5,7 +5,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Scenarios;
-using Xunit;
 
 namespace GrainDb.Faults.Volumes;
 

@@ -1,7 +1,6 @@
 using CsCheck;
 using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Histories.Tests.Isolation;
 

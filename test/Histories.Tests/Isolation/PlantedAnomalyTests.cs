@@ -1,7 +1,6 @@
 using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 using static GrainDb.Histories.Isolation.TransactionStep;
 
 namespace GrainDb.Histories.Tests.Isolation;

@@ -1,6 +1,5 @@
 using GrainDb.Providers.Tests.Streams;
 using Orleans.Storage;
-using Xunit;
 using static GrainDb.Providers.Tests.Events.EventSilos;
 
 namespace GrainDb.Providers.Tests.Events;

@@ -1,6 +1,5 @@
 using GrainDb.Client;
 using GrainDb.Providers.Rows;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Events;
 

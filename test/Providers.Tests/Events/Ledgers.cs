@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Providers.Tests.Events;
 
 internal static class Ledgers

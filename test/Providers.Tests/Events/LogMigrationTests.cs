@@ -1,5 +1,4 @@
 using GrainDb.Providers.Tests.Streams;
-using Xunit;
 using static GrainDb.Providers.Tests.Events.EventSilos;
 
 namespace GrainDb.Providers.Tests.Events;

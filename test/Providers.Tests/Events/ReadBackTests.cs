@@ -3,7 +3,6 @@ using Orleans.EventSourcing.LogStorage;
 using Orleans.EventSourcing.StateStorage;
 using Orleans.Serialization;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Events;
 

@@ -1,6 +1,5 @@
 using GrainDb.Client;
 using GrainDb.Providers.Tests.Streams;
-using Xunit;
 using static GrainDb.Providers.Tests.Events.EventSilos;
 
 namespace GrainDb.Providers.Tests.Events;

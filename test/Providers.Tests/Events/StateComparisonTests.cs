@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using GrainDb.Providers.Storage;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Events;
 

@@ -1,7 +1,6 @@
 using System.Reflection;
 using System.Reflection.Emit;
 using GrainDb.Providers.Views;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Events;
 

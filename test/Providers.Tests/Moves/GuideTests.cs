@@ -7,7 +7,6 @@ using Microsoft.Extensions.Hosting;
 using Npgsql;
 using Orleans.Serialization;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Moves;
 

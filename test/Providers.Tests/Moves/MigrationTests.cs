@@ -1,6 +1,5 @@
 using GrainDb.Providers.Reminders;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Moves;
 

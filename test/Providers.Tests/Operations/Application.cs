@@ -2,7 +2,6 @@ using GrainDb.Providers.Tests.Events;
 using GrainDb.Providers.Tests.Streams;
 using Orleans.Configuration;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Operations;
 

@@ -7,7 +7,6 @@ using GrainDb.Providers.Tests.Streams;
 using GrainDb.Support.Processes;
 using GrainDb.Testing;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Operations;
 

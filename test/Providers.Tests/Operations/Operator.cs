@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using GrainDb.Testing;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Operations;
 

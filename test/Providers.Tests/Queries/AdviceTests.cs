@@ -1,7 +1,6 @@
 using System.Linq.Expressions;
 using System.Text.Json.Serialization;
 using GrainDb.Client;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

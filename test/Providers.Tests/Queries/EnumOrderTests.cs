@@ -1,5 +1,4 @@
 using GrainDb.Client;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

@@ -3,7 +3,6 @@ using GrainDb.Client;
 using GrainDb.Providers.Storage;
 using Orleans.Serialization;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

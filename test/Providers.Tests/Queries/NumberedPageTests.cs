@@ -4,7 +4,6 @@ using GrainDb.Client;
 using GrainDb.Providers.Storage;
 using Orleans.Serialization;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using GrainDb.Client;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

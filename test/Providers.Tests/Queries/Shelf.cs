@@ -7,7 +7,6 @@ using GrainDb.Providers.Storage;
 using Microsoft.Extensions.Options;
 using Orleans.Serialization;
 using Orleans.Storage;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

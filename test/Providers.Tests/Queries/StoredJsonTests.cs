@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Providers.Tests.Queries;
 
 /// <summary>The examples of "A query compares the stored JSON" in docs/reference/queries.md.</summary>

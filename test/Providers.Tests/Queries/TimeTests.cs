@@ -1,7 +1,6 @@
 using System.Text.Json;
 using GrainDb.Client;
 using Newtonsoft.Json.Converters;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

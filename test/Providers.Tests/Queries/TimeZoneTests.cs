@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

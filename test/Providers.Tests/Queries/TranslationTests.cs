@@ -4,7 +4,6 @@ using System.Collections.ObjectModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Newtonsoft.Json.Converters;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

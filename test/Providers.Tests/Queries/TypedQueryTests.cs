@@ -5,7 +5,6 @@ using Microsoft.Extensions.Options;
 using Orleans.Serialization;
 using Orleans.Storage;
 using Orleans.Transactions;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 

@@ -1,7 +1,6 @@
 using GrainDb.Providers.Queues;
 using Orleans.Configuration;
 using Orleans.Streams;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 

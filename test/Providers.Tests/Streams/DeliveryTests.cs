@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Reflection;
 using GrainDb.Providers.Batches;
 using Orleans.Streams;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 

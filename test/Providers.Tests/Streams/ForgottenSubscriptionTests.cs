@@ -1,5 +1,4 @@
 using Orleans.Configuration;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 

@@ -1,7 +1,6 @@
 using Orleans.Configuration;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Orleans.Streams;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 

@@ -4,7 +4,6 @@ using GrainDb.Providers.Rows;
 using GrainDb.Providers.Subscribers;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Xunit;
 using static Orleans.Providers.Streams.Common.PersistentStreamProviderCommand;
 
 namespace GrainDb.Providers.Tests.Streams;

@@ -2,7 +2,6 @@ using GrainDb.Providers.Batches;
 using GrainDb.Providers.Queues;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Serialization;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 

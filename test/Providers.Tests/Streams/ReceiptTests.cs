@@ -4,7 +4,6 @@ using GrainDb.Providers.Calls;
 using GrainDb.Providers.Tests.Events;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 

@@ -1,6 +1,5 @@
 using Orleans.Storage;
 using Orleans.Streams;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 

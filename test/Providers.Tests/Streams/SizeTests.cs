@@ -1,5 +1,4 @@
 using GrainDb.Providers.Calls;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 

@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Providers.Tests.Streams;
 
 [OnlyInCi]

@@ -3,7 +3,6 @@ using GrainDb.Providers.Rows;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Streams;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 

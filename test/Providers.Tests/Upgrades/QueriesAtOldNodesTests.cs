@@ -3,7 +3,6 @@ using System.Text;
 using GrainDb.Client;
 using GrainDb.Providers.Tests.Queries;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Providers.Tests.Upgrades;
 

@@ -4,7 +4,6 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Access;
 

@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Silo.Tests.Access;
 
 /// <summary>The server's part of the console. <c>test/Console</c> tests the pages in a browser.</summary>

@@ -4,7 +4,6 @@ using GrainDb.Membership.Starting;
 using GrainDb.Silo.Access;
 using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Access;
 

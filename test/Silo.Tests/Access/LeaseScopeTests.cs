@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Silo.Tests.Access;
 
 [Collection(nameof(ClosedServer))]

@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Silo.Tests.Access;
 
 /// <summary>An application repeats its declarations at each start, with a key that is no operator's.</summary>

@@ -5,7 +5,6 @@ using GrainDb.Api.Keys;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Access;
 

@@ -5,7 +5,6 @@ using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Access;
 

@@ -1,6 +1,5 @@
 using Azure.Storage.Blobs.Models;
 using GrainDb.Silo.Tests.Servers;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Backups;
 

@@ -2,7 +2,6 @@ using Azure.Storage.Sas;
 using GrainDb.Backups.Azure;
 using GrainDb.Engine.Backups;
 using GrainDb.Silo.Tests.Servers;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Backups;
 

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Silo.Tests.Servers;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Backups;
 

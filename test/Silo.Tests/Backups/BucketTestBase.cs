@@ -5,7 +5,6 @@ using GrainDb.Engine.Backups;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Silo.Tests.Processes;
 using GrainDb.Silo.Tests.Servers;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Backups;
 

@@ -3,7 +3,6 @@ using System.Net;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Wal;
 using GrainDb.Silo.Tests.Servers;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Backups;
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using GrainDb.Backups.S3;
 using GrainDb.Engine.Backups;
 using GrainDb.Silo.Tests.Servers;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Backups;
 

@@ -5,7 +5,6 @@ using GrainDb.Support.Processes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Backups;
 

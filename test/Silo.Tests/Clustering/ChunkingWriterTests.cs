@@ -2,7 +2,6 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.InteropServices;
 using GrainDb.Silo.Clustering;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Clustering;
 

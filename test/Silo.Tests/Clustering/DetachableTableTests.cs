@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using GrainDb.Silo.Clustering;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Clustering;
 

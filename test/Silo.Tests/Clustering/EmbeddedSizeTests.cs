@@ -1,7 +1,6 @@
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Clustering;
 

@@ -1,6 +1,5 @@
 using GrainDb.Silo.Clustering;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Clustering;
 

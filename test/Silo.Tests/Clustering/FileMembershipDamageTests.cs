@@ -1,5 +1,4 @@
 using GrainDb.Silo.Clustering;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Clustering;
 

@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Silo.Tests.Clustering;
 
 /// <summary>What <c>IMembershipTable</c> promises.</summary>

@@ -7,7 +7,6 @@ using Microsoft.Extensions.Options;
 using Npgsql;
 using Orleans.Configuration;
 using Orleans.Runtime.MembershipService;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Clustering;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using GrainDb.Silo.Clustering;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Clustering;
 

@@ -1,7 +1,6 @@
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.CommandLine;
 

@@ -1,7 +1,6 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using GrainDb.Silo.CommandLine;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.CommandLine;
 

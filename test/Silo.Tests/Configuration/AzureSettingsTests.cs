@@ -3,7 +3,6 @@ using GrainDb.Backups.Azure;
 using GrainDb.Engine.Backups;
 using GrainDb.Silo.Tests.Servers;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
 

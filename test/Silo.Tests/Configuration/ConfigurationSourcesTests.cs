@@ -1,6 +1,5 @@
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
 

@@ -1,6 +1,5 @@
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
 

@@ -2,7 +2,6 @@ using System.Text;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
 

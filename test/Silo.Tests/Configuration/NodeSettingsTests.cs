@@ -4,7 +4,6 @@ using GrainDb.Grains.Node;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
 

@@ -1,6 +1,5 @@
 using GrainDb.Grains.Node;
 using GrainDb.Membership.Starting;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
 

@@ -3,7 +3,6 @@ using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
 

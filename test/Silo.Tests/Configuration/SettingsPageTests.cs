@@ -1,5 +1,4 @@
 using GrainDb.Silo.Configuration;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
 

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Folders;
 

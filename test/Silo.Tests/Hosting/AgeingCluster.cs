@@ -8,7 +8,6 @@ using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 

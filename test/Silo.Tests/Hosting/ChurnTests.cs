@@ -4,7 +4,6 @@ using System.Text.Json;
 using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 

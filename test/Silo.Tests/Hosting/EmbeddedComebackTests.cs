@@ -6,7 +6,6 @@ using GrainDb.Silo.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization.TypeSystem;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Silo.Hosting;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 

@@ -5,7 +5,6 @@ using GrainDb.Silo.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 

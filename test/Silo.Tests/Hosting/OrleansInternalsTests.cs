@@ -15,7 +15,6 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Dashboard;
 using Orleans.Serialization.TypeSystem;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 

@@ -2,7 +2,6 @@ using GrainDb.Silo.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 

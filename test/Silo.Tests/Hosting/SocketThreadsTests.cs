@@ -1,5 +1,4 @@
 using GrainDb.Silo.Hosting;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using GrainDb.Silo.Hosting;
 using Orleans.Configuration;
 using Orleans.Runtime.MembershipService;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 

@@ -1,5 +1,4 @@
 using GrainDb.Membership.Files;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

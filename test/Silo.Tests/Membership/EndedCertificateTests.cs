@@ -4,7 +4,6 @@ using GrainDb.Membership.Files;
 using GrainDb.Membership.Leading;
 using GrainDb.Membership.Starting;
 using GrainDb.Membership.Trust;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

@@ -4,7 +4,6 @@ using GrainDb.Membership.Starting;
 using GrainDb.Membership.Wire;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

@@ -1,6 +1,5 @@
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

@@ -8,7 +8,6 @@ using GrainDb.Membership.Wire;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

@@ -2,7 +2,6 @@ using GrainDb.Interfaces.Ring;
 using GrainDb.Membership.Leading;
 using GrainDb.Membership.Table;
 using GrainDb.Membership.Wire;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

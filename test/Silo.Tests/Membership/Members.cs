@@ -8,7 +8,6 @@ using GrainDb.Membership.Wire;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

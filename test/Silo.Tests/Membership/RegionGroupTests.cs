@@ -2,7 +2,6 @@ using GrainDb.Membership;
 using GrainDb.Membership.Files;
 using GrainDb.Membership.Starting;
 using GrainDb.Membership.Wire;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

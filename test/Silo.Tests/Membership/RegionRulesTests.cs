@@ -4,7 +4,6 @@ using GrainDb.Membership.Leading;
 using GrainDb.Membership.Table;
 using GrainDb.Membership.Trust;
 using GrainDb.Membership.Wire;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

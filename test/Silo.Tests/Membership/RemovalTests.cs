@@ -3,7 +3,6 @@ using GrainDb.Membership.Leading;
 using GrainDb.Membership.Starting;
 using GrainDb.Membership.Trust;
 using GrainDb.Membership.Wire;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

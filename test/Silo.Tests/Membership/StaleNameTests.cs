@@ -1,7 +1,6 @@
 using GrainDb.Membership;
 using GrainDb.Membership.Files;
 using GrainDb.Membership.Wire;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 

@@ -4,7 +4,6 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ranges;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Tests.Clustering;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 

@@ -1,5 +1,4 @@
 using GrainDb.Silo.CommandLine;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 

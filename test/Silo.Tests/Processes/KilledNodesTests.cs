@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using GrainDb.Silo.Clustering;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 

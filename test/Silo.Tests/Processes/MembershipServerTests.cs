@@ -6,7 +6,6 @@ using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Tests.Servers;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 

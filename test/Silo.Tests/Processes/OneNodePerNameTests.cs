@@ -1,6 +1,5 @@
 using System.Net;
 using GrainDb.Silo.Clustering;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 

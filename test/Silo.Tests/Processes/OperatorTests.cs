@@ -5,7 +5,6 @@ using System.Text.Json;
 using GrainDb.Silo.Tests.Access;
 using GrainDb.Silo.Tests.Membership;
 using GrainDb.Silo.Tests.Telemetry;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 

@@ -5,7 +5,6 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using GrainDb.Membership.Trust;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 

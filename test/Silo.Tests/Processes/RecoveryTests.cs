@@ -2,7 +2,6 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Silo.Tests.Membership;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 

@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Silo.Tests.Processes;
 
 /// <summary>The program hands verbs to <c>src/Cli</c>, with its real streams.</summary>

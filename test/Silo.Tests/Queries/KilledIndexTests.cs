@@ -1,7 +1,6 @@
 using System.Net;
 using GrainDb.Client;
 using GrainDb.Silo.Tests.Telemetry;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Queries;
 

@@ -4,7 +4,6 @@ using Azure.Storage.Blobs;
 using Azure.Storage.Blobs.Models;
 using GrainDb.Backups.Azure;
 using GrainDb.Engine.Backups;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Servers;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using GrainDb.Support.Processes;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Servers;
 

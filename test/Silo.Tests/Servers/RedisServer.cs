@@ -1,6 +1,5 @@
 using GrainDb.Support.Processes;
 using StackExchange.Redis;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Servers;
 

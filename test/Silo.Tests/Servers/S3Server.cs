@@ -4,7 +4,6 @@ using Amazon.Runtime;
 using Amazon.S3;
 using GrainDb.Backups.S3;
 using GrainDb.Engine.Backups;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Servers;
 

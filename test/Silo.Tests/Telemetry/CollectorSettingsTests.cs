@@ -1,7 +1,6 @@
 using GrainDb.Silo.Telemetry;
 using Microsoft.Extensions.Configuration;
 using OpenTelemetry.Exporter;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Telemetry;
 

@@ -4,7 +4,6 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using GrainDb.Silo.Tests.Upgrades;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Telemetry;
 

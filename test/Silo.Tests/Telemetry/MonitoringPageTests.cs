@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Text.RegularExpressions;
 using GrainDb.Silo.Tests.Upgrades;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Telemetry;
 

@@ -3,7 +3,6 @@ using GrainDb.Engine.Metrics;
 using GrainDb.Silo.Telemetry;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Telemetry;
 

@@ -1,7 +1,6 @@
 using GrainDb.Client;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 

@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Silo.Tests.Upgrades;
 
 /// <summary>What 1969709 did not have is there twice: in keyspace <c>checkpointed</c>, and in <c>logged</c>.</summary>

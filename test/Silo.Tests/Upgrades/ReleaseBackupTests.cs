@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Silo.Tests.Upgrades;
 
 /// <summary>A full backup of a release, and an incremental one that continues it.</summary>

@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Silo.Tests.Upgrades;
 
 /// <summary>Today's server on one of everything, as the last release wrote it. Subclasses have earlier ones.</summary>

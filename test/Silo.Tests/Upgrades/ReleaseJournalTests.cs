@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using GrainDb.Engine.Wal;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Xunit;
 using Xunit.Sdk;
 
 namespace GrainDb.Silo.Tests.Upgrades;

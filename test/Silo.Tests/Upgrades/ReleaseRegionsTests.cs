@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Silo.Tests.Upgrades;
 
 /// <summary>An embedded database of a release, with homes, readers and a forced failover.</summary>

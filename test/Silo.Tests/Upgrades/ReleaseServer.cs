@@ -7,7 +7,6 @@ using System.Text.Json.Nodes;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Hosting;
 using Microsoft.Extensions.Configuration;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 

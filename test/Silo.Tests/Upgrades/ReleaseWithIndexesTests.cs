@@ -1,5 +1,4 @@
 using System.Net;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 

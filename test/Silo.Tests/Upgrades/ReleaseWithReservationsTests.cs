@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using GrainDb.Client;
-using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 

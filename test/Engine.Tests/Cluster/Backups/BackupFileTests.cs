@@ -4,7 +4,6 @@ using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Backups;
 

@@ -2,7 +2,6 @@ using GrainDb.Engine.Backups;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Backups;
 

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Backups;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Backups;
 

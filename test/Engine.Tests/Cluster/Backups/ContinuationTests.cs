@@ -1,7 +1,6 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Backups;
-using Xunit;
 using static GrainDb.Engine.Tests.Backups.SavingCluster;
 
 namespace GrainDb.Engine.Tests.Backups;

@@ -2,7 +2,6 @@ using GrainDb.Engine.Backups;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 using static GrainDb.Engine.Tests.Backups.SavingCluster;
 
 namespace GrainDb.Engine.Tests.Backups;

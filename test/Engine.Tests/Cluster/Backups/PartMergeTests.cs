@@ -2,7 +2,6 @@ using GrainDb.Engine.Backups;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Backups;
 

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Interfaces.Eventual;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Backups;
 

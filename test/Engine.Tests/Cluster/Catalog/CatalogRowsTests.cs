@@ -1,7 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Catalog;
 

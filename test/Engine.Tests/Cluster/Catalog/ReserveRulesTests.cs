@@ -5,7 +5,6 @@ using GrainDb.Engine.Tests.Planning;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Catalog;
 

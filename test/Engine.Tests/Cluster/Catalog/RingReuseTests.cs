@@ -1,5 +1,4 @@
 using GrainDb.Engine.Tests.Planning;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Catalog;
 

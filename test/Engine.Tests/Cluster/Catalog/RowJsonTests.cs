@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Engine.Catalog;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Catalog;
 

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Control;
 

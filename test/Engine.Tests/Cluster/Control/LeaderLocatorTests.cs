@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Control;
 

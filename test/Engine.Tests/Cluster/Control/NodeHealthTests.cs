@@ -1,5 +1,4 @@
 using GrainDb.Engine.Control;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Control;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Control;
 

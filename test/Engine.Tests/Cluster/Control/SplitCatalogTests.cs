@@ -2,7 +2,6 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Simulation;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Control;
 

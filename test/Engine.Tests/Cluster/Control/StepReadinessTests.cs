@@ -2,7 +2,6 @@ using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Control;
 

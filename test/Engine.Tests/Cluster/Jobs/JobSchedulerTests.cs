@@ -4,7 +4,6 @@ using GrainDb.Engine.Jobs;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Jobs;
 

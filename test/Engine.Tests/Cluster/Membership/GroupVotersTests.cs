@@ -1,6 +1,5 @@
 using GrainDb.Engine.Membership;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Membership;
 

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Planning;
 

@@ -2,7 +2,6 @@ using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ring;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Planning;
 

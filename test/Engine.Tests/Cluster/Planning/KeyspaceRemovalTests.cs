@@ -3,7 +3,6 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Planning;
 

@@ -4,7 +4,6 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ring;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Planning;
 

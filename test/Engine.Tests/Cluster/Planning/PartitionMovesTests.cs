@@ -7,7 +7,6 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Planning;
 

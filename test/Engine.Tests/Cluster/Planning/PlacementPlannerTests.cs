@@ -5,7 +5,6 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Planning;
 

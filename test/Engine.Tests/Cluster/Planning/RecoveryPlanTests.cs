@@ -7,7 +7,6 @@ using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Planning;
 

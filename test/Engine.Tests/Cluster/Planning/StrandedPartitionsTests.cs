@@ -7,7 +7,6 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Planning;
 

@@ -2,7 +2,6 @@ using CsCheck;
 using GrainDb.Engine.Ring;
 using GrainDb.Engine.Tests.Ring;
 using GrainDb.Engine.Topology;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Planning;
 

@@ -1,6 +1,5 @@
 using CsCheck;
 using GrainDb.Engine.Topology;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Planning;
 

@@ -1,6 +1,5 @@
 using CsCheck;
 using GrainDb.Engine.Ring;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Ring;
 

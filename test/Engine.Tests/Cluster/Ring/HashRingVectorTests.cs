@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using GrainDb.Engine.Ring;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Ring;
 

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Ring;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Ring;
 

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Ring;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Ring;
 

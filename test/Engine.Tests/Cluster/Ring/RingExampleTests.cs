@@ -1,6 +1,5 @@
 using System.Text;
 using GrainDb.Engine.Ring;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Ring;
 

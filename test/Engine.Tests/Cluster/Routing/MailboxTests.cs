@@ -6,7 +6,6 @@ using GrainDb.Simulation;
 using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Hosting;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Routing;
 

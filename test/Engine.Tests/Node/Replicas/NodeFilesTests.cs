@@ -2,7 +2,6 @@ using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.Logging.Abstractions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Replicas;
 

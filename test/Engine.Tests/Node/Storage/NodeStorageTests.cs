@@ -8,7 +8,6 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Hosting;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Storage;
 

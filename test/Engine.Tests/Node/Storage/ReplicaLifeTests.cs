@@ -2,7 +2,6 @@ using CsCheck;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Storage;
 

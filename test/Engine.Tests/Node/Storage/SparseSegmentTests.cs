@@ -1,6 +1,5 @@
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Storage;
 

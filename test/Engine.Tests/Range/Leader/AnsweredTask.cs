@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace GrainDb.Engine.Tests.Leader;
 
 /// <summary>

@@ -4,7 +4,6 @@ using GrainDb.Engine.Tests.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Leader;
 

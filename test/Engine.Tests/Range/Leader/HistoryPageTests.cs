@@ -1,7 +1,6 @@
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Leader;
 

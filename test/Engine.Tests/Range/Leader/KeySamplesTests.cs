@@ -1,7 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Ranges;
 using GrainDb.Interfaces.Keyspaces;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Leader;
 

@@ -5,7 +5,6 @@ using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Disks;
-using Xunit;
 using static GrainDb.Engine.Tests.Leader.RangeRig;
 
 namespace GrainDb.Engine.Tests.Leader;

@@ -5,7 +5,6 @@ using GrainDb.Engine.Replication;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Leader;
 

@@ -2,7 +2,6 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Leader;
 

@@ -2,7 +2,6 @@ using GrainDb.Engine.Tests.Eventual;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
-using Xunit;
 using static GrainDb.Engine.Tests.Leader.RangeRig;
 
 namespace GrainDb.Engine.Tests.Leader;

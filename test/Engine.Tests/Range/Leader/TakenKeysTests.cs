@@ -11,7 +11,6 @@ using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation;
 using GrainDb.Simulation.Disks;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Leader;
 

@@ -2,7 +2,6 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Leader;
 

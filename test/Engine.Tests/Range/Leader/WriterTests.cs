@@ -5,7 +5,6 @@ using GrainDb.Engine.State;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Leader;
 

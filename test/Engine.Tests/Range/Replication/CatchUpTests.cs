@@ -1,7 +1,6 @@
 using GrainDb.Engine.Replication;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 using static GrainDb.Engine.Tests.Replication.TrioSteps;
 
 namespace GrainDb.Engine.Tests.Replication;

@@ -3,7 +3,6 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Replication;
 

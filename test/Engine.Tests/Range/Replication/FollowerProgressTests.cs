@@ -1,6 +1,5 @@
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
-using Xunit;
 using static GrainDb.Engine.Tests.Replication.TrioSteps;
 
 namespace GrainDb.Engine.Tests.Replication;

@@ -3,7 +3,6 @@ using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
-using Xunit;
 using static GrainDb.Engine.Tests.Replication.TrioSteps;
 
 namespace GrainDb.Engine.Tests.Replication;

@@ -7,7 +7,6 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
-using Xunit;
 using static GrainDb.Engine.Tests.Replication.TrioSteps;
 
 namespace GrainDb.Engine.Tests.Replication;

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Replication;
 

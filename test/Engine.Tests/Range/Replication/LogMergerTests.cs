@@ -7,7 +7,6 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Replication;
 

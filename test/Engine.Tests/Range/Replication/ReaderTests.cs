@@ -7,7 +7,6 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Replication;
 

@@ -4,7 +4,6 @@ using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Simulation.Disks;
-using Xunit;
 using static GrainDb.Engine.Tests.Replication.TrioSteps;
 
 namespace GrainDb.Engine.Tests.Replication;

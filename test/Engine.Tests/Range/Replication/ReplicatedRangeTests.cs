@@ -5,7 +5,6 @@ using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 using static GrainDb.Engine.Tests.Replication.TrioSteps;
 
 namespace GrainDb.Engine.Tests.Replication;

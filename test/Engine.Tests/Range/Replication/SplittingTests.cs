@@ -10,7 +10,6 @@ using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Replication;
 

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Replication;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Replication;
 

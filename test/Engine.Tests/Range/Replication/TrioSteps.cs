@@ -2,7 +2,6 @@ using System.Text;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Replication;
 

@@ -6,7 +6,6 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

@@ -3,7 +3,6 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

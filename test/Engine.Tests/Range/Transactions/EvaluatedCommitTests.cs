@@ -2,7 +2,6 @@ using System.Text;
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

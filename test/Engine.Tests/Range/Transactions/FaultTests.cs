@@ -3,7 +3,6 @@ using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

@@ -3,7 +3,6 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

@@ -4,7 +4,6 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

@@ -1,7 +1,6 @@
 using CsCheck;
 using GrainDb.Engine.State;
 using GrainDb.Simulation;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

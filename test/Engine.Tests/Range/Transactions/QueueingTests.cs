@@ -6,7 +6,6 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation;
 using GrainDb.Simulation.Hosting;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

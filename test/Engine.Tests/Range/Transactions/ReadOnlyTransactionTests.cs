@@ -4,7 +4,6 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Networks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

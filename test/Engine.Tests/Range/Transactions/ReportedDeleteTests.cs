@@ -1,7 +1,6 @@
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

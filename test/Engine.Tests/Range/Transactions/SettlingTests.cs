@@ -2,7 +2,6 @@ using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

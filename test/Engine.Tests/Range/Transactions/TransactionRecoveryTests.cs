@@ -3,7 +3,6 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

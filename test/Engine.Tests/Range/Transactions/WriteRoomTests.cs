@@ -1,7 +1,6 @@
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 

@@ -5,7 +5,6 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Feeds;
 

@@ -4,7 +4,6 @@ using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Feeds;
 

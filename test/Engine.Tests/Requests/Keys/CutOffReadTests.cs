@@ -5,7 +5,6 @@ using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Hosting;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Keys;
 

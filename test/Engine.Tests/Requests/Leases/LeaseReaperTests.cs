@@ -1,7 +1,6 @@
 using GrainDb.Engine.Leases;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Leases;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Leases;
 

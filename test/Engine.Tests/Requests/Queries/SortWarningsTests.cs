@@ -2,7 +2,6 @@ using System.Text;
 using GrainDb.Engine.Queries;
 using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Queries;
 

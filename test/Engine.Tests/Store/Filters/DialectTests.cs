@@ -3,7 +3,6 @@ using GrainDb.Engine.Filters;
 using GrainDb.Engine.Queries;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Queries;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Filters;
 

@@ -7,7 +7,6 @@ using GrainDb.Engine.Queries;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Simulation.Queries;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Filters;
 

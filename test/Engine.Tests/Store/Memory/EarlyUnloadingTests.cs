@@ -1,6 +1,5 @@
 using GrainDb.Engine.Memory;
 using GrainDb.Interfaces.Nodes;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Memory;
 

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Memory;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Memory;
 

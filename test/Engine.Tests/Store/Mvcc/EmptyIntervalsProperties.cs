@@ -2,7 +2,6 @@ using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 

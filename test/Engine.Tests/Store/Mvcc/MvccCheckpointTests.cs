@@ -3,7 +3,6 @@ using System.Text;
 using CsCheck;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using CsCheck;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 

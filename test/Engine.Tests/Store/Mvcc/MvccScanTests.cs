@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using GrainDb.Engine.Mvcc;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 

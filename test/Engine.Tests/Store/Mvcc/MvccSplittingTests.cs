@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text;
 using GrainDb.Engine.Mvcc;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 

@@ -2,7 +2,6 @@ using System.Text;
 using CsCheck;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 

@@ -1,7 +1,6 @@
 using System.Buffers;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Mvcc;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 

@@ -4,7 +4,6 @@ using GrainDb.Engine.Tests.Replication;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Runs;
 

@@ -4,7 +4,6 @@ using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Runs;
 

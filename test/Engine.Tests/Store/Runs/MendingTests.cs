@@ -10,7 +10,6 @@ using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Simulation.Disks;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Runs;
 

@@ -3,7 +3,6 @@ using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Keys;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Runs;
 

@@ -5,7 +5,6 @@ using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Runs;
 

@@ -4,7 +4,6 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Runs;
 

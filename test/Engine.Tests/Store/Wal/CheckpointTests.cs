@@ -2,7 +2,6 @@ using System.Text;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 

@@ -1,6 +1,5 @@
 using CsCheck;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 

@@ -2,7 +2,6 @@ using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 

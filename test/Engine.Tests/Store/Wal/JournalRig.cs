@@ -8,7 +8,6 @@ using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
 using GrainDb.Simulation.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 

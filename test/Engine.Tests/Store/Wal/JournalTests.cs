@@ -4,7 +4,6 @@ using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Simulation;
 using GrainDb.Simulation.Disks;
-using Xunit;
 using static GrainDb.Engine.Tests.Wal.JournalRig;
 
 namespace GrainDb.Engine.Tests.Wal;

@@ -2,7 +2,6 @@ using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Simulation.Disks;
-using Xunit;
 using static GrainDb.Engine.Tests.Wal.JournalRig;
 
 namespace GrainDb.Engine.Tests.Wal;

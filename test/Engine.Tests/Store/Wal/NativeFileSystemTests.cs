@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 

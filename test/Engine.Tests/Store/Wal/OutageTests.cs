@@ -1,7 +1,6 @@
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 

@@ -3,7 +3,6 @@ using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Simulation.Disks;
 using Microsoft.Extensions.Logging.Abstractions;
-using Xunit;
 using static GrainDb.Engine.Tests.Wal.JournalRig;
 
 namespace GrainDb.Engine.Tests.Wal;

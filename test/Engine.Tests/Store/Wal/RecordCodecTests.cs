@@ -3,7 +3,6 @@ using CsCheck;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Interfaces.Regions;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Jobs.Failover;
 

@@ -13,7 +13,6 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Disks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Jobs.Failover;
 

@@ -10,7 +10,6 @@ using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Hosting;
 using GrainDb.Simulation.Networks;
-using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions.Nodes;
 
