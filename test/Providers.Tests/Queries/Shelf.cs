@@ -177,9 +177,14 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
         Expression<Func<T, TNumber>> number
     ) => Query.SumByAsync(key, number, Token);
 
-    public async Task CheckGroupsAsync<TKey>(Expression<Func<T, TKey>> key, Expression<Func<T, decimal?>> number)
+    /// <param name="asStored">The number in the JSON, where a cast to decimal gives other digits.</param>
+    public async Task CheckGroupsAsync<TKey>(
+        Expression<Func<T, TKey>> key,
+        Expression<Func<T, decimal?>> number,
+        Func<T, decimal?>? asStored = null
+    )
     {
-        var wanted = Values.ToLookup(key.Compile(), number.Compile());
+        var wanted = Values.ToLookup(key.Compile(), asStored ?? number.Compile());
         IReadOnlyDictionary<TKey, long> counts = await Query.CountByAsync(key, Token);
         IReadOnlyDictionary<TKey, decimal> sums = await Query.SumByAsync(key, number, Token);
 

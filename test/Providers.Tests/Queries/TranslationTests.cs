@@ -62,7 +62,7 @@ public sealed class TranslationTests(Hosts hosts)
             await shelf.CheckGroupsAsync(p => p.Note ?? "ad", p => p.Rebate ?? 7);
             await shelf.CheckGroupsAsync(p => p.Named, p => p.Tries);
             await shelf.CheckGroupsAsync(p => p.Customer, p => p.Rebate);
-            await shelf.CheckGroupsAsync(p => p.Placed, p => (decimal)p.Weight);
+            await shelf.CheckGroupsAsync(p => p.Placed, p => (decimal)p.Weight, p => decimal.Parse($"{p.Weight}"));
             await shelf.CheckGroupsAsync(p => p.Tags.Length, p => p.Lines.Count);
             return byIndex;
         }
