@@ -131,6 +131,10 @@ public static class GrainDbApi
             app.UseMiddleware<AccessMiddleware>();
             app.UseMiddleware<AuditMiddleware>();
         }
+        else
+        {
+            app.UseMiddleware<ForeignPages>(); // elsewhere such a page lacks a key
+        }
 
         app.UseMiddleware<UnknownHeaders>();
         app.Use(UnreadBody.Middleware);

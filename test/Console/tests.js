@@ -2,6 +2,7 @@ import { describe } from 'node:test';
 import { accessCases } from './cases/access.js';
 import { clusterCases } from './cases/cluster.js';
 import { dashboardCases } from './cases/dashboard.js';
+import { foreignCases } from './cases/foreign.js';
 import { keyCases } from './cases/keys.js';
 import { logicCases } from './cases/logic.js';
 import { proxyCases } from './cases/proxy.js';
@@ -20,6 +21,7 @@ describe('in Chromium', () => {
     proxyCases();
     clusterCases(); // last, because it kills the nodes
 });
+describe('without API keys', foreignCases);
 describe('with weights', () => {
     startLazily(startWeighted);
     dashboardCases();

@@ -71,8 +71,7 @@ internal static class JsonBody
             );
     }
 
-    // Refuse other types, even if the body is JSON. A foreign web page can post forms and text/plain without a
-    // preflight request, and a node on loopback must not act on them.
+    // Refuse other types, even if the body is JSON, because the sender has meant something else.
     private static void RequireJson(string? contentType)
     {
         if (!string.IsNullOrEmpty(contentType) && !StoredJson.IsMediaType(contentType))

@@ -21,7 +21,7 @@ const FIRST_NODES = ['node1', 'node2', 'node3'];
 // Below the ports that the kernel hands out, as in TestPorts.cs.
 let nextPort = Number(process.env.CONSOLE_FIRST_PORT ?? randomInt(10_000, 22_000));
 
-async function listen(handler) {
+export async function listen(handler) {
     for (;;) {
         const server = createServer(handler).listen(nextPort++, '127.0.0.1');
         try {
@@ -67,6 +67,11 @@ export class Cluster {
         const keyFile = () => FIRST_NODES.map(name => join(this.#data, name, 'admin.key')).find(existsSync);
         await until(keyFile);
         this.admin = readFileSync(keyFile(), 'utf8').trim();
+    }
+
+    async startWithoutKeys() {
+        await this.#prepare();
+        await Promise.all(FIRST_NODES.map(name => this.startNode(name, { requiresKeys: false })));
     }
 
     /** One node for each region, with the cluster's own membership. The node of eu is eu1. */
