@@ -33,7 +33,7 @@ cat >"$scratch/source/streams.csproj" <<END
   <ItemGroup>
     $(printf '<PackageReference Include="Microsoft.Orleans.%s" Version="10.4.2" />' Server Streaming Reminders)
     $(printf '<Reference Include="%s" />' "$release"/GrainDb.{Client,Orleans,Orleans.Streaming}.dll)
-    <PackageReference Include="System.IO.Hashing" Version="10.0.14" />
+    <PackageReference Include="System.IO.Hashing" Version="11.0.1" />
     <RuntimeHostConfigurationOption Include="System.Threading.ThreadPool.UnfairSemaphoreSpinLimit" Value="0" />
   </ItemGroup>
 </Project>
