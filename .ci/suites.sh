@@ -33,12 +33,17 @@ files_of() {
 }
 
 # queries_of FILE: xUnit's queries for what the short form leaves out. If cases vary, that is a whole class.
+# The tests of an abstract class run in its nested subclasses, one for each host.
 queries_of() {
     local trait='/[Form=long]'
     if grep -qE "$varies" "$1"; then trait=; fi
     awk -v trait="$trait" '
         $1 == "namespace" { space = substr($2, 1, length($2) - 1) }
         /^public / && match($0, /class [A-Za-z0-9]+(Tests|Properties)/) {
-            print "/*/" space "/" substr($0, RSTART + 6, RLENGTH - 6) "/*" trait
+            outer = substr($0, RSTART + 6, RLENGTH - 6)
+            if ($2 != "abstract") print "/*/" space "/" outer "/*" trait
+        }
+        /^    public sealed class / && $0 ~ ": " outer "[(]" && match($4, /^[A-Za-z0-9]+/) {
+            print "/*/" space "/" outer "+" substr($4, 1, RLENGTH) "/*" trait
         }' "$1"
 }
