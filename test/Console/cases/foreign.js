@@ -23,12 +23,11 @@ export function foreignCases() {
             await page.evaluate(async key => (await fetch(key, { method: 'PUT', body: '1' })).status, key),
             201,
         );
+        const erase = `${cluster.url}/v1/delete/default?all=true`;
         site = await listen((_, response) =>
             response
                 .writeHead(200, { 'Content-Type': 'text/html' })
-                .end(
-                    `<form method="post" action="${cluster.url}/v1/delete/default?all=true"><button>Win</button></form>`,
-                ),
+                .end(`<form method="post" action="${erase}"><button>Win</button></form>`),
         );
 
         for (const host of ['localhost', '127.0.0.1']) {
