@@ -11,7 +11,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 
 pages=(
     src/Client/README.md
-    docs/{keys,transactions,consistency,queries,unique-values,changes}.md
+    docs/{keys,changing-classes,transactions,consistency,queries,unique-values,changes}.md
     docs/{leases,sagas,saga-steps,eventual,regions,homes}.md
     src/{Orleans,EventSourcing,Server,DataProtection}/README.md
     docs/reference/{http,idempotency-keys,queries,sagas}.md
@@ -19,7 +19,7 @@ pages=(
 [ $# = 0 ] || pages=("$@")
 silo_pages=()
 for page in "${pages[@]}"; do
-    [[ $page != docs/@(keys|transactions|queries|unique-values|leases|changes).md ]] || silo_pages+=("$page")
+    [[ $page != docs/@(keys|changing-classes|transactions|queries|unique-values|leases|changes).md ]] || silo_pages+=("$page")
 done
 
 take_ports 3 # further regions get the next ports

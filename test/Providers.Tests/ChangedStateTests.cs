@@ -5,7 +5,7 @@ using Orleans.Storage;
 
 namespace GrainDb.Providers.Tests;
 
-/// <summary>What "Change a grain state" in docs/queries.md says of two releases, with Orleans' default JSON.</summary>
+/// <summary>What "Change a grain state" in docs/changing-classes.md says of two releases.</summary>
 public sealed class ChangedStateTests(Hosts hosts)
 {
     private StateFormat Format => ((GrainDbGrainStorage)hosts[Way.OwnNode].GetRequiredService<IGrainStorage>()).Format;

@@ -5,7 +5,7 @@ using GrainDb.Client.Tests;
 
 namespace GrainDb.Paths.Tests.Values;
 
-/// <summary>What "When your class changes" in docs/queries.md promises for two releases of a class.</summary>
+/// <summary>What docs/changing-classes.md promises for two releases of a class.</summary>
 public sealed class ChangedClassTests(ClusterFixture fixture)
 {
     private readonly string _name = Guid.NewGuid().ToString("N");
