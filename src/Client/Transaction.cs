@@ -177,8 +177,8 @@ public sealed class Transaction
     /// <c>version_mismatch</c>: it is not held. Nothing is committed, and <see cref="LockHandle.Lost"/> is cancelled.
     /// </exception>
     /// <exception cref="InvalidOperationException">
-    /// The transaction's options do not name <see cref="Isolation.Serializable"/>, or the lock was taken after
-    /// its snapshot. The lock stays held.
+    /// The transaction's options name <see cref="Isolation.Snapshot"/>, or the lock was taken after its snapshot. The
+    /// lock stays held.
     /// </exception>
     public async Task CheckHeldAsync(LockHandle held, CancellationToken cancellationToken = default)
     {
@@ -186,11 +186,11 @@ public sealed class Transaction
         {
             ArgumentNullException.ThrowIfNull(held);
             Use(held.Keyspace);
-            return _options.Isolation == Isolation.Serializable
+            return _options.Isolation != Isolation.Snapshot
                 ? held.Keyspace.View
                 : throw new InvalidOperationException(
-                    $"{nameof(CheckHeldAsync)} needs Isolation.Serializable in the transaction's options. "
-                        + "Else the commit does not check that the lock is still held."
+                    $"{nameof(CheckHeldAsync)} cannot be used with Isolation.Snapshot, because the commit would not "
+                        + "check that the lock is still held. Leave the level out of the transaction's options."
                 );
         });
 

@@ -28,7 +28,8 @@ internal static class TransactionBodies
     public static ReadOnlyMemory<byte> OfBegin(TransactionOptions options, ClaimRequest<QualifiedKey>? claim) =>
         Write(writes: [], json =>
         {
-            WriteIsolation(json, options.Isolation);
+            // The default has to be named, because nodes of 0.7.0 take snapshot isolation for it.
+            WriteIsolation(json, options.Isolation == Isolation.Default ? Isolation.Serializable : options.Isolation);
             json.WriteBoolean("readOnly"u8, options.IsReadOnly);
             if (claim is null)
             {
