@@ -317,7 +317,7 @@ expect_status 422
 expect "another request must be refused" problem idempotency_mismatch
 
 title "An interactive transaction reads one snapshot and its own writes; nobody else sees them before the commit"
-call POST /v1/txn -H 'Content-Type: application/json' -d '{"isolation":"serializable"}'
+call POST /v1/txn -H 'Content-Type: application/json' -d '{}'
 expect_status 201
 txn=$(member id)
 expect "the answer must say where it is" is "$(header Location)" "/v1/txn/$txn"

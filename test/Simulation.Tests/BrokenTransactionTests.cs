@@ -48,6 +48,7 @@ public sealed class BrokenTransactionTests
     [InlineData(nameof(CoordinatorFaults.ForgetPrepareTimestamps), nameof(Scenario.ClocksApart), 1)]
     [InlineData(nameof(CoordinatorFaults.RecoverWithoutAnchor), nameof(Scenario.LateDecision), 1)]
     [InlineData(nameof(CoordinatorFaults.NoReadValidation), nameof(Scenario.ClocksApart), 2)]
+    [InlineData(nameof(CoordinatorFaults.SnapshotByDefault), nameof(Scenario.ClocksApart), 2)]
     [InlineData(nameof(CoordinatorFaults.EvaluateWithoutLock), nameof(Scenario.ClocksApart), 20)]
     [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Scenario.None), 4)]
     [InlineData(nameof(TransactionFaults.HistoryPastIntent), nameof(Scenario.None), 1)]

@@ -41,8 +41,8 @@ internal sealed record KeyspaceBody
     public string? Retention { get; init; }
 
     [Description(
-        "Isolation of transactions that name none: snapshot (default) or serializable. "
-            + "A transaction over several keyspaces takes the strictest. Can be changed later."
+        "Isolation of transactions in one request that name none: snapshot (default) or serializable. One over "
+            + "several keyspaces takes the strictest. Interactive transactions ignore it. Can be changed later."
     )]
     [ClosedSet(typeof(IsolationLevel))]
     public string? DefaultIsolation { get; init; }

@@ -17,9 +17,7 @@ internal sealed record KeyspaceView(
     int ReplicationFactor,
     [property: Description("How long old versions stay readable; null for an eventual keyspace, which keeps none.")]
         string? Retention,
-    [property: Description(
-        "Isolation of transactions that name none; null for an eventual keyspace, which has no transactions."
-    )]
+    [property: Description("Isolation of transactions in one request that name none; null for an eventual keyspace.")]
     [property: ClosedSet(typeof(IsolationLevel))]
         string? DefaultIsolation,
     [property: Description(

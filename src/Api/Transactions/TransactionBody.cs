@@ -9,8 +9,8 @@ namespace GrainDb.Api.Transactions;
 internal sealed record TransactionBody
 {
     [Description(
-        "snapshot or serializable; by default the strictest defaultIsolation of the transaction's keyspaces, "
-            + "determined at its commit."
+        "serializable (default) or snapshot. With snapshot, the commit does not notice a change of a key that the "
+            + "transaction has only read."
     )]
     [ClosedSet(typeof(IsolationLevel))]
     public string? Isolation { get; init; }

@@ -95,8 +95,8 @@ public sealed record KeyspaceDescriptor
     public bool Sloppy { get; init; }
 
     /// <summary>
-    /// Isolation of transactions that name none. A transaction over several keyspaces takes the strictest of their
-    /// defaults.
+    /// Isolation of transactions in one request that name none. One over several keyspaces takes the strictest of
+    /// their defaults. Nodes of 0.7.0 also apply it to interactive transactions.
     /// </summary>
     [Id(10)]
     public IsolationLevel DefaultIsolation { get; init; }

@@ -40,7 +40,7 @@ public sealed record TransactionView(
 );
 
 /// <summary>Options of an interactive transaction.</summary>
-/// <param name="Isolation">Isolation; null for the strictest default of the keyspaces that it touches.</param>
+/// <param name="Isolation">Isolation; null for serializable.</param>
 /// <param name="ReadOnly">Accept no writes. Such a transaction never conflicts.</param>
 /// <param name="AsOf">The snapshot of a read-only transaction; zero for now.</param>
 /// <param name="Duration">How long until it expires, 1 s to <see cref="TransactionLimits.MaxDuration"/>.</param>

@@ -82,7 +82,10 @@ internal sealed class TransactionSession
                 Invoked = cluster.World.Now,
             }
         );
-        var options = new TransactionOptions(isolation, readOnly, default, TransactionLimits.MaxDuration)
+
+        // Serializable ones name no level, so the checkers hold the default to that promise.
+        var named = isolation == IsolationLevel.Serializable ? (IsolationLevel?)null : isolation;
+        var options = new TransactionOptions(named, readOnly, default, TransactionLimits.MaxDuration)
         {
             Claim = claim?.Select(key => new ConflictKey(DataKeyspace.Name, Encoding.UTF8.GetBytes(key))).ToArray(),
         };

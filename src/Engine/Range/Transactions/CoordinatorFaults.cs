@@ -25,6 +25,8 @@ internal static class CoordinatorFaults
         RecoverWithoutAnchor = new(),
         // The commit does not validate the reads of a serializable transaction.
         NoReadValidation = new(),
+        // An interactive transaction that names no level runs with snapshot isolation.
+        SnapshotByDefault = new(),
         // A prepare without an answer counts as prepared.
         AssumePrepared = new(),
         // A range evaluates checks and reads without locking their keys.

@@ -74,6 +74,9 @@ internal sealed class DistributedCommit
     /// <summary>Whether others probably wait for its keys. Only then is its commit worth a call of its own.</summary>
     public bool IsAwaited { get; set; }
 
+    /// <summary>Whether a refusal because of its reads gets the <see cref="SnapshotAdvice"/>.</summary>
+    public bool AdvisesSnapshot { get; init; }
+
     public static CommitParticipant UsualAnchor(
         CoordinatorContext context,
         IReadOnlyList<CommitParticipant> participants
@@ -418,6 +421,8 @@ internal sealed class DistributedCommit
             {
                 Conflict = ConflictReason.Aborted,
             };
+        if (AdvisesSnapshot && SnapshotAdvice.IsAboutReads(participant, failure))
+            failure = SnapshotAdvice.AddTo(failure);
         if (failure.Code != ErrorCode.VersionMismatch)
             return ConflictKeys.ToUser(failure, participant.Keyspace);
         var conflict = Failure.NotApplied(

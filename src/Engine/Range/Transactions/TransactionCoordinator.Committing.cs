@@ -103,7 +103,11 @@ internal sealed partial class TransactionCoordinator
                         ? await PlanAsync(reads, idempotency, budget)
                         : ([], lost);
                     deciding = failure is null
-                        ? new DistributedCommit(_context, Id, participants, findings: null) { IsAwaited = HasClaim }
+                        ? new DistributedCommit(_context, Id, participants, findings: null)
+                        {
+                            IsAwaited = HasClaim,
+                            AdvisesSnapshot = IsInteractive && _validates,
+                        }
                         : null;
                     outcome = deciding is null ? CommitOutcome.Aborted(failure!) : await deciding.RunAsync(budget);
                 } while (deciding?.MayDivideAnew(outcome) == true && !budget.IsOver);
@@ -233,7 +237,7 @@ internal sealed partial class TransactionCoordinator
         }
 
         if (_validates && _reads.IsOverfull)
-            return ([], Overfull);
+            return ([], SnapshotAdvice.AddTo(Overfull));
         foreach (var (keyspace, part) in CoordinatorFaults.NoReadValidation ? [] : reads)
         {
             var (routes, failure) = await FindAsync(keyspace, budget, CancellationToken.None);
@@ -264,6 +268,14 @@ internal sealed partial class TransactionCoordinator
             return part;
         }
     }
+
+    /// <summary>Only a commit with writes is refused, because no other validates its reads.</summary>
+    private static Failure Overfull =>
+        Failure.NotApplied(
+            ErrorCode.TransactionTooLarge,
+            $"the transaction has read more than {TransactionLimits.MaxReads} keys and intervals, which is the limit; "
+                + "a scan counts as one interval for each page"
+        );
 
     private Failure OlderThanKeyspaces =>
         Failure.NotApplied(

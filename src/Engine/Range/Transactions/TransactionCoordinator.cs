@@ -32,7 +32,7 @@ internal sealed partial class TransactionCoordinator
     private long _lastUse;
     private volatile bool _validates;
 
-    /// <summary>Begins a transaction.</summary>
+    /// <summary>Begins an interactive transaction. It is serializable unless it names another level.</summary>
     /// <param name="context">The node's context.</param>
     /// <param name="id">The transaction's new id (<see cref="CoordinatorContext.NewId()"/>).</param>
     /// <param name="options">Valid options; see <see cref="CheckBegin"/>.</param>
@@ -43,9 +43,16 @@ internal sealed partial class TransactionCoordinator
         TransactionOptions options,
         WriteRoom? room = null
     )
-        : this(context, id, id.Began, options, room) { }
+        : this(context, id, id.Began, options, room)
+    {
+        IsInteractive = true;
+        _validates |= options.Isolation is null && !CoordinatorFaults.SnapshotByDefault;
+    }
 
-    /// <summary>Begins another attempt of an earlier transaction. Its snapshot is newer than its id.</summary>
+    /// <summary>
+    /// Begins an attempt of a transaction in one request. Its snapshot is newer than its id. Without a level it takes
+    /// the strictest default of its keyspaces, because its checks hold at every level.
+    /// </summary>
     internal TransactionCoordinator(
         CoordinatorContext context,
         TransactionId id,
@@ -107,6 +114,8 @@ internal sealed partial class TransactionCoordinator
                 return _outcome;
         }
     }
+
+    private bool IsInteractive { get; }
 
     /// <summary>Whether it has queued for its keys.</summary>
     internal bool HasClaim { get; set; }
@@ -425,9 +434,7 @@ internal sealed partial class TransactionCoordinator
         }
     }
 
-    /// <summary>
-    /// Aborts the transaction if its snapshot is lost, and refuses further reads if there are too many to validate.
-    /// </summary>
+    /// <summary>Aborts the transaction if its snapshot is lost.</summary>
     private T After<T>(T result)
         where T : IFailable<T>
     {
@@ -440,16 +447,8 @@ internal sealed partial class TransactionCoordinator
             }
         }
 
-        return result.Failure is null && _validates && !_options.ReadOnly && _reads.IsOverfull
-            ? T.Failed(Overfull)
-            : result;
+        return result;
     }
-
-    private static Failure Overfull =>
-        Failure.NotApplied(
-            ErrorCode.TransactionTooLarge,
-            $"the transaction has read more than {TransactionLimits.MaxReads} keys and intervals, which is the limit"
-        );
 
     /// <summary>Records that the transaction is in use.</summary>
     private Failure? Use()

@@ -1,3 +1,4 @@
+using System.Text;
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -7,10 +8,13 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Tests.Transactions;
 
 /// <summary>
-/// A transaction that names no isolation gets the strictest that a keyspace which it touches has as its default.
+/// An interactive transaction that names no isolation is serializable in every keyspace. One in one request gets the
+/// strictest default of its keyspaces.
 /// </summary>
 public sealed class DefaultIsolationTests : IDisposable
 {
+    private const string Advice = "Isolation.Snapshot";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private readonly TransactionCluster _cluster = new(seed: 1);
@@ -21,12 +25,13 @@ public sealed class DefaultIsolationTests : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     [Theory]
-    [InlineData(null, "ordered", "ordered", false)]
+    [InlineData(null, "ordered", "ordered", true)]
+    [InlineData(IsolationLevel.Snapshot, "ordered", "ordered", false)]
     [InlineData(null, "strict", "ordered", true)]
     [InlineData(null, "ordered", "strict", true)]
     [InlineData(IsolationLevel.Snapshot, "strict", "strict", false)]
     [InlineData(IsolationLevel.Serializable, "ordered", "ordered", true)]
-    public void What_was_read_is_validated_where_any_keyspace_wants_it(
+    public void What_was_read_is_validated_unless_the_transaction_asks_for_snapshot_isolation(
         IsolationLevel? isolation,
         string read,
         string written,
@@ -46,11 +51,55 @@ public sealed class DefaultIsolationTests : IDisposable
         var result = Run(() => one.CommitAsync(null, Timeout, default));
 
         Assert.Equal(isValidated ? ErrorCode.TransactionConflict : (ErrorCode?)null, result.Failure?.Code);
+        Assert.Equal(isValidated, result.Failure?.Detail.Contains(Advice, StringComparison.Ordinal) ?? false);
+    }
+
+    [Fact]
+    public void A_conflict_over_a_written_key_does_not_advise_snapshot_isolation()
+    {
+        var one = _node.Begin(isolation: null);
+        Read(one, "a");
+        Read(one, "b");
+        _cluster.Put("ordered", "a", "2");
+        Write(one, "a");
+
+        var failure = Run(() => one.CommitAsync(null, Timeout, default)).Failure!;
+
+        Assert.Equal(ErrorCode.TransactionConflict, failure.Code);
+        Assert.DoesNotContain(Advice, failure.Detail, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(null, false, null)]
+    [InlineData(null, true, ErrorCode.TransactionTooLarge)]
+    [InlineData(IsolationLevel.Snapshot, true, null)]
+    public void Too_many_reads_refuse_only_a_commit_that_must_validate_them(
+        IsolationLevel? isolation,
+        bool writes,
+        ErrorCode? expected
+    )
+    {
+        var one = _node.Begin(isolation);
+        var reads = Run(() =>
+            Task.WhenAll(
+                Enumerable
+                    .Range(0, TransactionLimits.MaxReads + 1)
+                    .Select(i => one.ReadAsync("ordered", BitConverter.GetBytes(i), Timeout, default).AsTask())
+            )
+        );
+        Assert.All(reads, read => Assert.Null(read.Failure));
+        if (writes)
+            Write(one, "a");
+
+        var failure = Run(() => one.CommitAsync(null, Timeout, default)).Failure;
+
+        Assert.Equal(expected, failure?.Code);
+        Assert.Equal(expected is not null, failure?.Detail.Contains(Advice, StringComparison.Ordinal) ?? false);
     }
 
     [Theory]
     [InlineData(null, "strict", true)]
-    [InlineData(null, "ordered", false)]
+    [InlineData(null, "ordered", true)]
     [InlineData(IsolationLevel.Snapshot, "strict", false)]
     public void A_scan_counts_as_read(IsolationLevel? isolation, string scanned, bool isValidated)
     {
@@ -72,7 +121,7 @@ public sealed class DefaultIsolationTests : IDisposable
     }
 
     [Fact]
-    public void In_one_request_too()
+    public void A_transaction_in_one_request_takes_the_default_of_its_keyspaces()
     {
         // What it reads changes while it is on its way: evaluated again, it has read the newest.
         var request = new TransactRequest
@@ -95,6 +144,16 @@ public sealed class DefaultIsolationTests : IDisposable
         var record = Assert.Single(_cluster.VersionsOf(result!.Transaction));
         Assert.Equal("a", record.Key);
     }
+
+    private void Read(TransactionCoordinator one, string key) =>
+        Assert.Null(
+            Run(() => one.ReadAsync("ordered", Encoding.UTF8.GetBytes(key), Timeout, default).AsTask()).Failure
+        );
+
+    private void Write(TransactionCoordinator one, string key) =>
+        Assert.Null(
+            Run(() => one.WriteAsync("ordered", ObservedTransaction.Put(key, "1", default), Timeout, default).AsTask())
+        );
 
     private T Run<T>(Func<Task<T>> work) => _cluster.Run(_node, work);
 }
