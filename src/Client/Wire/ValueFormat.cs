@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Members;
 using GrainDb.Client.Core.Queries;
 using GrainDb.Client.Core.Values;
 
@@ -15,6 +16,9 @@ internal abstract class ValueFormat<T>
     /// <summary>For queries; null unless the values are typed JSON.</summary>
     public virtual ValueShape? Shape => null;
 
+    /// <summary>For updates; null unless the values are typed JSON.</summary>
+    public virtual MemberContract? Contract => null;
+
     /// <summary>Returns the value as bytes with their media type.</summary>
     public abstract Blob Write(T value);
 
@@ -26,6 +30,25 @@ internal abstract class ValueFormat<T>
         try
         {
             return Write(value);
+        }
+        catch (NotSupportedException refusal)
+        {
+            throw ValueJson.CannotStore(key.Quoted, refusal);
+        }
+    }
+
+    /// <summary>Returns the new value of an update, with the stored members that the type does not know.</summary>
+    /// <inheritdoc cref="UnknownMembers.Carry" path="/exception"/>
+    public Blob KeepUnknown(Key key, Blob written, Blob stored, bool isSibling = false)
+    {
+        try
+        {
+            return Contract is { } contract
+                ? written with
+                {
+                    Bytes = UnknownMembers.Carry(stored.Bytes, written.Bytes, contract, isSibling),
+                }
+                : written;
         }
         catch (NotSupportedException refusal)
         {
@@ -86,6 +109,8 @@ internal sealed class JsonFormat<T>(JsonTypeInfo<T> type) : ValueFormat<T>
     public override bool KeepsBytes => false;
 
     public override ValueShape Shape => SystemJsonShape.Of(type);
+
+    public override MemberContract Contract => field ??= SystemJsonContract.Of(type);
 
     public override Blob Write(T value) => new(ValueJson.Write(value, type), "application/json");
 

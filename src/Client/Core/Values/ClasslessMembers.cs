@@ -42,8 +42,10 @@ internal static class ClasslessMembers
 
     [RequiresUnreferencedCode(ValueJson.NeedsReflection)]
     [RequiresDynamicCode(ValueJson.NeedsReflection)]
-    private sealed class Converter(Type declared) : JsonConverter<object>
+    private sealed class Converter(Type declared) : JsonConverter<object>, ValueJson.IStandsIn
     {
+        public Type Declared => declared;
+
         public override bool HandleNull => true;
 
         public override void Write(Utf8JsonWriter writer, object value, JsonSerializerOptions options) =>

@@ -12,7 +12,9 @@ namespace GrainDb.Client.Core.Values;
 /// </summary>
 [RequiresUnreferencedCode(ValueJson.NeedsReflection)]
 [RequiresDynamicCode(ValueJson.NeedsReflection)]
-internal sealed class OwnClassConverter<T>(ReflectedTypes types, JsonTypeInfo<T> declared) : JsonConverter<T>
+internal sealed class OwnClassConverter<T>(ReflectedTypes types, JsonTypeInfo<T> declared)
+    : JsonConverter<T>,
+        ValueJson.INamesClasses
     where T : class
 {
     private readonly Subclasses _subclasses = new(typeof(T));
@@ -51,6 +53,8 @@ internal sealed class OwnClassConverter<T>(ReflectedTypes types, JsonTypeInfo<T>
             throw NotFound(name);
         return JsonSerializer.Deserialize(ref reader, declared);
     }
+
+    public Type? FindClass(string name) => _subclasses.Find(name);
 
     private static NotSupportedException NotFound(string name) =>
         new($"A read would not find the class {name} below {ValueJson.NameOf(typeof(T))}. Declare it as that class.");

@@ -62,6 +62,15 @@ internal sealed class ReflectedTypes(bool isTrial) : IJsonTypeInfoResolver, Valu
         return plain;
     }
 
+    public IEnumerable<string> FindIgnoredFields(JsonTypeInfo type) =>
+        StoredMembers
+            .FieldsOf(type.Type)
+            .Where(field => field.IsPublic && field.IsDefined(typeof(JsonIgnoreAttribute)))
+            .Select(field =>
+                field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
+                ?? type.Options.PropertyNamingPolicy!.ConvertName(field.Name)
+            );
+
     public void ReadBack(ReadOnlySpan<byte> json, Type type)
     {
         try

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Shared;
 
@@ -39,6 +40,20 @@ internal static class ValueJson
         document.WriteTo(json);
     }
 
+    /// <summary>Whether a read gives a member its stored value.</summary>
+    public static bool IsRead(JsonPropertyInfo member, JsonTypeInfo owner)
+    {
+        var creation = member.ObjectCreationHandling
+            ?? owner.PreferredPropertyObjectCreationHandling
+            ?? owner.Options.PreferredObjectCreationHandling;
+        return member is not { Set: null, AssociatedParameter: null }
+            || (
+                creation == JsonObjectCreationHandling.Populate
+                && !member.PropertyType.IsValueType
+                && member.PropertyType != typeof(string)
+            );
+    }
+
     /// <summary>The same refusal, with the key of the value.</summary>
     public static NotSupportedException CannotStore(string key, NotSupportedException refusal) =>
         new($"The value of {key} cannot be stored: {refusal.Message}", refusal);
@@ -61,5 +76,21 @@ internal static class ValueJson
 
         /// <summary>Describes the members or elements of a type, without our converters.</summary>
         JsonTypeInfo Describe(Type type, JsonSerializerOptions options);
+
+        /// <summary>The stored names of the fields with <c>[JsonIgnore]</c>, which a description lacks.</summary>
+        IEnumerable<string> FindIgnoredFields(JsonTypeInfo type);
+    }
+
+    /// <summary>Our converter that stores an object with the name of its class.</summary>
+    internal interface INamesClasses
+    {
+        /// <returns>Null if the program lacks the class.</returns>
+        Type? FindClass(string name);
+    }
+
+    /// <summary>Our converter of a member that is described as an <c>object</c>, though it has another type.</summary>
+    internal interface IStandsIn
+    {
+        Type Declared { get; }
     }
 }
