@@ -124,8 +124,7 @@ internal sealed class StepRunner(
                     context.CancellationToken
                 );
             },
-            new() { Isolation = Isolation.Serializable },
-            context.CancellationToken
+            cancellationToken: context.CancellationToken
         );
     }
 

@@ -12,7 +12,7 @@ namespace GrainDb.Client.Tests;
 public abstract class LockTests(ClusterFixture fixture)
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromHours(1);
-    private static readonly TransactionOptions Serializable = new() { Isolation = Isolation.Serializable };
+    private static readonly TransactionOptions Snapshot = new() { Isolation = Isolation.Snapshot };
 
     private readonly GrainDbClient _db = fixture.Client;
     private readonly Keyspace<Blob> _keys = fixture.Client.Keyspace("default");
@@ -133,9 +133,9 @@ public abstract class LockTests(ClusterFixture fixture)
     public async Task An_interactive_transaction_does_not_commit_if_its_lock_goes_after_the_check()
     {
         await using var held = await _keys.LockAsync("interactive", "me", Ttl, Ending);
-        await _db.TransactAsync(txn => WriteAsync(txn, "held"), Serializable, Ending);
+        await _db.TransactAsync(txn => WriteAsync(txn, "held"), cancellationToken: Ending);
         await Assert.ThrowsAsync<InvalidOperationException>(() =>
-            _db.TransactAsync(txn => WriteAsync(txn, "snapshot"), cancellationToken: Ending)
+            _db.TransactAsync(txn => WriteAsync(txn, "snapshot"), Snapshot, Ending)
         );
 
         var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
@@ -145,8 +145,7 @@ public abstract class LockTests(ClusterFixture fixture)
                     await WriteAsync(txn, "lost");
                     await _keys.DeleteAsync("interactive", Ending);
                 },
-                Serializable,
-                Ending
+                cancellationToken: Ending
             )
         );
 
@@ -174,8 +173,7 @@ public abstract class LockTests(ClusterFixture fixture)
                     _ = txn.CheckHeldAsync(held, Ending);
                     return txn.PutAsync(_keys, "unawaited/data", "1", cancellationToken: Ending);
                 },
-                Serializable,
-                Ending
+                cancellationToken: Ending
             )
         );
 
@@ -200,7 +198,7 @@ public abstract class LockTests(ClusterFixture fixture)
                 return;
             await _keys.DeleteAsync("lead", Ending);
             if (tokens.Count == 1)
-                await _db.TransactAsync(txn => txn.CheckHeldAsync(held, Ending), Serializable, Ending);
+                await _db.TransactAsync(txn => txn.CheckHeldAsync(held, Ending), cancellationToken: Ending);
             await _db.TransactAsync(new TransactionRequest().CheckHeld(held), Ending);
             await Task.Delay(Timeout.Infinite, lost);
         }
@@ -274,8 +272,7 @@ public abstract class LockTests(ClusterFixture fixture)
                     held ??= await _keys.LockAsync("newer", "me", Ttl, Ending);
                     await txn.CheckHeldAsync(held, Ending);
                 },
-                Serializable,
-                Ending
+                cancellationToken: Ending
             )
         );
 
