@@ -35,7 +35,7 @@ services:
     command:
       - |
         data=$$(find /var/lib/graindb /mnt/node2 /mnt/node3 -maxdepth 3 -name lost+found -prune -o \( -name founding -o -name founding.json -o -name 'node.*' \) -print)
-        [ -n "$$data" ] || graindb init
+        [ -n "$$data" ] || graindb init --nodes 3
         [ ! -e /var/lib/graindb/join.token ] || mv /var/lib/graindb/join.token /etc/graindb/
     volumes: ["node1:/var/lib/graindb", "node2:/mnt/node2:ro", "node3:/mnt/node3:ro", "token:/etc/graindb"]
   node1:

@@ -41,7 +41,7 @@ spec:
                 echo "This namespace has the service graindb or the secret graindb-join, so it may have a database. A pod that lost its disk needs only a join token." >&2
                 exit 1
               fi
-              exec graindb init
+              exec graindb init --nodes 3
           resources:
             requests: { cpu: 100m, memory: 256Mi }
             limits: { memory: 256Mi }

@@ -47,9 +47,9 @@ def live(engine, deployment, nodes):
         401,
         nodes[1].ask(deployment.url(nodes[1]) + '/v1/kv/default/greeting', '--cacert', authority)[0],
     )
-    expect('a write at the first node', 201, ask(nodes[0], '-X', 'PUT', '--data', 'hello')[0])
+    nodes[0].until('it took a write', lambda: ask(nodes[0], '-X', 'PUT', '--data', 'hello')[0] == 201)
+    expect('that every range has three replicas at the first write', True, is_replicated())
     expect('a read at the third', (200, 'hello'), ask(nodes[2]))
-    nodes[0].until('every range had three replicas', is_replicated)  # the database has begun on the first node alone
 
     for node in nodes:
         node.kill()

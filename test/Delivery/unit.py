@@ -109,6 +109,13 @@ def install(host):
     host('\n'.join(line for line in lines if 'only on the others' not in line))
 
 
+def check_waits_for_copies(client):
+    """The recipe is for three hosts, and this one stays alone."""
+    refusal = client.ask('/v1/kv/default/early', '-X', 'PUT', '--data', '1', '--no-fail', '--retry', 0)
+    expect('that one node takes no write', True, 'only 1 of the 3 nodes' in refusal)
+    client.ask('/v1/admin/allow-writes', '-X', 'POST')
+
+
 def check_journal(host):
     until('the journal had the ready line', lambda: 'graindb ready ' in host.log())
     warnings, others = host.log('--priority warning'), host.log('--priority info..info')
@@ -156,6 +163,7 @@ def rehearse(engine):
     client = Client(url, key, '--cacert', authority, through=['nsenter', '--net', '--target', host.init])
     until('it was ready', client.is_ready)
     check_journal(host)
+    check_waits_for_copies(client)
     check_late_share(
         host,
         client,
