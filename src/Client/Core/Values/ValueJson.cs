@@ -26,8 +26,13 @@ internal static class ValueJson
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(value, type);
         if (type.Options.TypeInfoResolver is IReflected reflected)
+        {
             reflected.ReadBack(json, typeof(T));
-        else if (json.AsSpan().IndexOf("{}"u8) >= 0)
+            return json;
+        }
+
+        UnreadMembers.Refuse(json, type);
+        if (json.AsSpan().IndexOf("{}"u8) >= 0)
             EmptyTuples.Refuse(value, type);
         return json;
     }
