@@ -40,24 +40,8 @@ public sealed class EventualKeyspace<T>
     /// <returns>Its values, none if it does not exist, and the context for the next write.</returns>
     public async Task<Siblings<T>> GetAsync(Key key, CancellationToken cancellationToken = default)
     {
-        var answer = await SendAsync(
-            "get",
-            Call.Harmless(HttpMethod.Get, PathOf(key)).Exact(_format.KeepsBytes),
-            cancellationToken
-        );
-        var context = answer.Header(Call.ContextHeader);
-        if (answer.Failure?.Code == Failure.KeyNotFound)
-            return new([], context);
-        if (answer.Require().Status != HttpStatusCode.MultipleChoices)
-            return new([_format.Read(key, new Blob(answer.Body, answer.MediaType))], context)
-            {
-                ExpiresAt = answer.ExpiresAt,
-            };
-        var rows = answer.Read(WireJson.Default.SiblingsDocument).Siblings;
-        return new([.. rows.Select(row => _format.Read(key, row.ReadValue()))], context)
-        {
-            ExpiresAt = rows.Exists(row => row.ExpiresAt is null) ? null : rows.Max(row => row.ExpiresAt),
-        };
+        var found = await ReadAsync(key, cancellationToken);
+        return new(Parse(key, found), found.Context) { ExpiresAt = found.ExpiresAt };
     }
 
     /// <summary>Stores a value. It replaces the values that its context stands for, and nothing else.</summary>
@@ -74,7 +58,7 @@ public sealed class EventualKeyspace<T>
         string? context,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => (await SendAsync("put", Put(key, value, context, ttl), cancellationToken)).Require();
+    ) => (await SendAsync("put", Put(key, _format.Write(key, value), context, ttl), cancellationToken)).Require();
 
     /// <summary>Deletes the values that a context stands for.</summary>
     /// <param name="key">The key.</param>
@@ -104,12 +88,16 @@ public sealed class EventualKeyspace<T>
 
     /// <summary>
     /// Reads a key, and replaces what it has. A write of somebody else at the same time is not lost: the next update
-    /// gets both values. The new value keeps the expiry; of several values, the latest.
+    /// gets both values. The new value keeps the expiry; of several values, the latest. It also keeps the stored members
+    /// that <typeparamref name="T"/> lacks.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="merge">Makes the new value of those that are there: none, one or several.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The new value.</returns>
+    /// <exception cref="NotSupportedException">
+    /// The values differ in such a member, or an element of a list would lose one.
+    /// </exception>
     public async Task<T> UpdateAsync(
         Key key,
         Func<IReadOnlyList<T>, T> merge,
@@ -117,21 +105,42 @@ public sealed class EventualKeyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(merge);
-        var found = await GetAsync(key, cancellationToken);
-        var value = merge(found.Values);
+        var found = await ReadAsync(key, cancellationToken);
+        var value = merge(Parse(key, found));
+        var merged = _format.Write(key, value);
+        foreach (var (place, stored) in found.Values.Index())
+            merged = _format.KeepUnknown(key, merged, stored, isSibling: place > 0);
 
-        var call = Put(key, value, found.Context, ttl: null)
+        var call = Put(key, merged, found.Context, ttl: null)
             .With(Call.ExpiresAtHeader, found.ExpiresAt?.ToString("O", CultureInfo.InvariantCulture));
         (await SendAsync("put", call, cancellationToken)).Require();
         return value;
     }
 
-    private Call Put(Key key, T value, string? context, TimeSpan? ttl)
+    private async Task<Siblings<Blob>> ReadAsync(Key key, CancellationToken cancellationToken)
     {
-        var blob = _format.Write(key, value);
-        return Call.WriteAgain(HttpMethod.Put, Call.WithTimeToLive(PathOf(key), ttl), blob.Bytes, blob.MediaType)
-            .With(Call.ContextHeader, context);
+        var answer = await SendAsync(
+            "get",
+            Call.Harmless(HttpMethod.Get, PathOf(key)).Exact(_format.KeepsBytes),
+            cancellationToken
+        );
+        var context = answer.Header(Call.ContextHeader);
+        if (answer.Failure?.Code == Failure.KeyNotFound)
+            return new([], context);
+        if (answer.Require().Status != HttpStatusCode.MultipleChoices)
+            return new([new Blob(answer.Body, answer.MediaType)], context) { ExpiresAt = answer.ExpiresAt };
+        var rows = answer.Read(WireJson.Default.SiblingsDocument).Siblings;
+        return new([.. rows.Select(row => row.ReadValue())], context)
+        {
+            ExpiresAt = rows.Exists(row => row.ExpiresAt is null) ? null : rows.Max(row => row.ExpiresAt),
+        };
     }
+
+    private T[] Parse(Key key, Siblings<Blob> found) => [.. found.Values.Select(stored => _format.Read(key, stored))];
+
+    private Call Put(Key key, Blob value, string? context, TimeSpan? ttl) =>
+        Call.WriteAgain(HttpMethod.Put, Call.WithTimeToLive(PathOf(key), ttl), value.Bytes, value.MediaType)
+            .With(Call.ContextHeader, context);
 
     internal TimeProvider Time => _transport.Time;
 

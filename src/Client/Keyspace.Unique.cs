@@ -44,16 +44,18 @@ public sealed partial class Keyspace<T>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry; null if no key has the value, or if one of the fields is null.</returns>
     /// <exception cref="ValueFormatException">The owner's value is no <typeparamref name="T"/>.</exception>
-    public Task<Entry<T>?> GetByUniqueAsync(
+    public async Task<Entry<T>?> GetByUniqueAsync(
         string name,
         IReadOnlyList<object?> fields,
         CancellationToken cancellationToken = default
     ) =>
-        FindUniqueAsync(
-            name,
-            fields,
-            async key => (await Backend.Keys.GetAsync(AtLeader, new(key.Bytes), asOf: null, cancellationToken)).Row,
-            cancellationToken
+        Format.ToEntry(
+            await FindUniqueAsync(
+                name,
+                fields,
+                async key => (await Backend.Keys.GetAsync(AtLeader, new(key.Bytes), asOf: null, cancellationToken)).Row,
+                cancellationToken
+            )
         );
 
     /// <summary>
@@ -77,7 +79,7 @@ public sealed partial class Keyspace<T>
     }
 
     /// <summary>Finds the owner of a value with the caller's reads, which can be those of a transaction.</summary>
-    internal async Task<Entry<T>?> FindUniqueAsync(
+    internal async Task<StoredRow?> FindUniqueAsync(
         string name,
         IReadOnlyList<object?> fields,
         Func<RawKey, Task<StoredRow?>> read,
@@ -86,7 +88,7 @@ public sealed partial class Keyspace<T>
     {
         var store = new UniqueStore(Backend, cancellationToken);
         var found = await UniqueLookup.FindAsync(store, UniqueRule.Find(Rules, name), fields, read, UniqueStore.ToRow);
-        return Format.ToEntry(found?.Read);
+        return found?.Read;
     }
 
     /// <summary>Returns null if the value needs no reservation.</summary>

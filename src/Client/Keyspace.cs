@@ -102,7 +102,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         T value,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => (await StoreAsync(key, value, ttl, expected: null, found: null, cancellationToken)).Version!;
+    ) => (await PutAsync(key, value, ttl, expected: null, cancellationToken))!;
 
     /// <summary>Stores a value if the key does not exist.</summary>
     /// <param name="key">The key.</param>
@@ -117,15 +117,21 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         CancellationToken cancellationToken = default
     ) => PutAsync(key, value, ttl, UniquePut.Absent, cancellationToken);
 
-    /// <summary>Replaces a value if nobody has changed it.</summary>
+    /// <summary>
+    /// Changes a value if nobody else has. It reads the key first, to keep the stored members that
+    /// <typeparamref name="T"/> lacks.
+    /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The new value.</param>
     /// <param name="version">The version that the key must have.</param>
     /// <param name="ttl">
-    /// The key disappears this long after the write. Null for never, and <see cref="Ttl.Keep"/> to keep its expiry.
+    /// The key disappears this long after the write. A key that expires needs one, <see cref="Ttl.Keep"/> or
+    /// <see cref="Ttl.Never"/>.
     /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The new version; null if the key has another version or does not exist.</returns>
+    /// <exception cref="InvalidOperationException">The key would lose its expiry or its lease unasked.</exception>
+    /// <exception cref="NotSupportedException">An element of a list would lose a stored member.</exception>
     public Task<string?> TryUpdateAsync(
         Key key,
         T value,
@@ -135,16 +141,20 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     )
     {
         ArgumentException.ThrowIfNullOrEmpty(version);
-        return PutAsync(key, value, ttl, version, cancellationToken);
+        return UpdateVersionAsync(key.Copy(), value, version, ttl, cancellationToken);
     }
 
     /// <summary>
     /// Reads a key at its leader, and stores what a function makes of it, unless somebody has changed it meanwhile.
-    /// Then <b>the function runs again</b>, so it should do nothing else that lasts. The key keeps its expiry.
+    /// Then <b>the function runs again</b>, so it should do nothing else that lasts. The key keeps its expiry, and
+    /// the stored members that <typeparamref name="T"/> lacks.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="change">Makes the new value of the entry, which is null if the key does not exist.</param>
-    /// <param name="ttl">A key that this creates disappears after this time; null for never.</param>
+    /// <param name="ttl">
+    /// A key that this creates, or takes out of its lease, disappears after this time. <see cref="Ttl.Never"/> also
+    /// takes away an expiry.
+    /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry that it stored.</returns>
     /// <exception cref="GrainDbException">
@@ -152,6 +162,8 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// outcome the function never runs again.
     /// </exception>
     /// <exception cref="ValueFormatException">The stored value is no <typeparamref name="T"/>.</exception>
+    /// <exception cref="InvalidOperationException">The key would lose its lease unasked.</exception>
+    /// <exception cref="NotSupportedException">An element of a list would lose a stored member.</exception>
     public async Task<Entry<T>> UpdateAsync(
         Key key,
         Func<Entry<T>?, T> change,
@@ -169,7 +181,10 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="change">Makes the new value of the entry, which is null if the key does not exist.</param>
-    /// <param name="ttl">A key that this creates disappears after this time; null for never.</param>
+    /// <param name="ttl">
+    /// A key that this creates, or takes out of its lease, disappears after this time. <see cref="Ttl.Never"/> also
+    /// takes away an expiry.
+    /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry that it stored. After a skip the one that the function got, which can be null.</returns>
     /// <exception cref="GrainDbException">It failed, as <see cref="UpdateAsync"/> can.</exception>
@@ -197,10 +212,10 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
                 continue;
             }
 
-            var lifetime = KeyUpdate.LifetimeOf(found is not null, found?.ExpiresAt, ttl, Ttl.Keep);
+            var lifetime = row is { } stored ? KeyLifetime.Of(stored).TtlOfUpdate(ttl, LeaseId) : ttl;
             var (version, digest, mismatch) = await StoreAsync(
                 key,
-                value,
+                Complete(key, Format.Write(key, value), lifetime, row),
                 lifetime,
                 found?.Version ?? UniquePut.Absent,
                 UniqueStore.ToRow(row),
@@ -210,7 +225,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             {
                 if (LeaseId is not null && Rules.Length > 0)
                     digest ??= await ReadLeaseDigestAsync(key, version, cancellationToken);
-                return new(key, value, version, found is null ? ExpiryOf(version, ttl) : found.ExpiresAt)
+                return new(key, value, version, lifetime == Ttl.Keep ? found?.ExpiresAt : ExpiryOf(version, lifetime))
                 {
                     LeaseDigest = digest,
                 };
@@ -371,7 +386,43 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         TimeSpan? ttl,
         string? expected,
         CancellationToken cancellationToken
-    ) => (await StoreAsync(key, value, ttl, expected, found: null, cancellationToken)).Version;
+    ) => (await StoreAsync(key, Format.Write(key, value), ttl, expected, found: null, cancellationToken)).Version;
+
+    private async Task<string?> UpdateVersionAsync(
+        Key key,
+        T value,
+        string version,
+        TimeSpan? ttl,
+        CancellationToken cancellationToken
+    )
+    {
+        var written = Format.Write(key, value); // at once, because the caller can change the value during the read
+        StoredRow? row = null;
+        if (Format.Contract is { CanHaveMembers: true } || !KeyLifetime.IsChosen(ttl, LeaseId))
+            (row, _) = await Backend.Keys.GetAsync(AtLeader, key, asOf: null, cancellationToken);
+
+        // The put of another version is sent too, because the database tells a stale version from a malformed one.
+        if (row?.Version != version)
+            row = null;
+        var reply = await StoreAsync(
+            key,
+            Complete(key, written, ttl, row),
+            ttl,
+            version,
+            UniqueStore.ToRow(row),
+            cancellationToken
+        );
+        return reply.Version;
+    }
+
+    /// <summary>Returns the value that an update stores in the place of a row, or throws if it would lose something.</summary>
+    private Blob Complete(Key key, Blob value, TimeSpan? ttl, StoredRow? replaced)
+    {
+        if (replaced is not { } row)
+            return value;
+        KeyLifetime.Of(row).RequireChoice(key, ttl, LeaseId);
+        return Format.KeepUnknown(key, value, row.Value);
+    }
 
     /// <summary>
     /// Every put of one key goes through here. <see cref="UniquePut"/> explains <paramref name="expected"/> and
@@ -379,18 +430,15 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// </summary>
     private Task<WriteReply> StoreAsync(
         Key key,
-        T value,
+        Blob value,
         TimeSpan? ttl,
         string? expected,
         RawRow? found,
         CancellationToken cancellationToken
-    )
-    {
-        var blob = Format.Write(key, value);
-        return ToUniquePut(key, blob) is { } put
-            ? PutUniqueAsync(put with { Expected = expected, Found = found }, blob, ttl, cancellationToken)
-            : SendPutAsync(key, blob, ttl, expected, cancellationToken);
-    }
+    ) =>
+        ToUniquePut(key, value) is { } put
+            ? PutUniqueAsync(put with { Expected = expected, Found = found }, value, ttl, cancellationToken)
+            : SendPutAsync(key, value, ttl, expected, cancellationToken);
 
     private Task<WriteReply> SendPutAsync(
         Key key,

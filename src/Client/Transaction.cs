@@ -23,6 +23,7 @@ public sealed class Transaction
     private readonly TransactionCalls _calls;
     private readonly TransactionOptions _options;
     private readonly TransactionAttempts<QualifiedKey> _attempts;
+    private readonly TransactionReads _reads = new();
     private Session? _session;
 
     private Transaction(
@@ -61,8 +62,11 @@ public sealed class Transaction
     {
         Use(keyspace);
         return await _calls.ReadAsync(keyspace.Name, key.ToBase64(), async () =>
-            keyspace.Format.ToEntry(await ReadAsync(keyspace.View, key, cancellationToken))
-        );
+        {
+            var row = await ReadAsync(keyspace.View, key, cancellationToken);
+            _reads.Note(keyspace, row);
+            return keyspace.Format.ToEntry(row);
+        });
     }
 
     /// <summary>Reads the key that has a unique value, as <see cref="Keyspace{T}.GetByUniqueAsync"/> does.</summary>
@@ -84,14 +88,17 @@ public sealed class Transaction
         Use(keyspace);
 
         // Like a scan, it cannot name its keys beforehand, and must see all earlier writes, awaited or not.
-        return await _calls.ScanAsync(keyspace.Name, () =>
-            keyspace.FindUniqueAsync(
+        return await _calls.ScanAsync(keyspace.Name, async () =>
+        {
+            var row = await keyspace.FindUniqueAsync(
                 name,
                 fields,
                 key => ReadAsync(keyspace.View, new(key.Bytes), cancellationToken),
                 cancellationToken
-            )
-        );
+            );
+            _reads.Note(keyspace, row);
+            return keyspace.Format.ToEntry(row);
+        });
     }
 
     /// <summary>Reads keys in their order.</summary>
@@ -102,18 +109,24 @@ public sealed class Transaction
     {
         Use(keyspace);
         _attempts.NoteScan(keyspace.Name);
-        return new(keyspace.Format, range, (request, token) => ReadPagesAsync(keyspace.View, request, token));
+        return new(keyspace.Format, range, (request, token) => ReadPagesAsync(keyspace, request, token));
     }
 
-    /// <summary>Stores a value at the commit.</summary>
+    /// <summary>
+    /// Stores a value at the commit. If the transaction has read the key as a <typeparamref name="T"/>, the stored
+    /// members that this type lacks are kept.
+    /// </summary>
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="ttl">
     /// The key disappears this long after the commit. Null for never, and <see cref="Ttl.Keep"/> to keep its expiry.
+    /// If the transaction has read the key with an expiry or a lease, only <see cref="Ttl.Never"/> says never.
     /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="InvalidOperationException">The key would lose its expiry or its lease unasked.</exception>
+    /// <exception cref="NotSupportedException">An element of a list would lose a stored member.</exception>
     public Task PutAsync<T>(
         Keyspace<T> keyspace,
         Key key,
@@ -253,15 +266,21 @@ public sealed class Transaction
     }
 
     /// <summary>It does not read ahead, or it would conflict over keys that the delegate has never seen.</summary>
-    private async IAsyncEnumerable<StoredPage> ReadPagesAsync(
-        ReadView view,
+    private async IAsyncEnumerable<StoredPage> ReadPagesAsync<T>(
+        Keyspace<T> keyspace,
         PageRequest request,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
         do
         {
-            var page = await _calls.ScanAsync(view.Keyspace, () => Open.ScanAsync(view, request, cancellationToken));
+            var page = await _calls.ScanAsync(keyspace.Name, async () =>
+            {
+                var read = await Open.ScanAsync(keyspace.View, request, cancellationToken);
+                foreach (var row in read.Rows)
+                    _reads.Note(keyspace, row);
+                return read;
+            });
             yield return page;
             request = request.After(page);
         } while (request.Cursor is not null);
@@ -289,9 +308,10 @@ public sealed class Transaction
         // A put under a rule reads other keys, and must see all earlier writes of them, awaited or not.
         await _calls.WriteAsync(keyspace.Name, unique is null ? key.ToBase64() : null, async () =>
         {
+            var completed = _reads.Complete(keyspace, write, ttl);
             if (unique is not null)
                 await ReserveAsync(keyspace.View, unique, cancellationToken);
-            await SendAsync(write, cancellationToken);
+            await SendAsync(completed, cancellationToken);
         });
     }
 

@@ -9,5 +9,14 @@ public static class Ttl
     /// </summary>
     public static readonly TimeSpan Keep = TimeSpan.MinValue;
 
+    /// <summary>
+    /// The key stays until it is deleted. An update needs this to take away an expiry or a lease, which it never does
+    /// unasked.
+    /// </summary>
+    public static readonly TimeSpan Never = TimeSpan.MinValue + TimeSpan.FromTicks(1);
+
+    /// <summary>A put that reaches the database without a <c>ttl</c> never expires.</summary>
+    internal static TimeSpan? ToSent(TimeSpan? ttl) => ttl == Never ? null : ttl;
+
     internal static string Format(TimeSpan ttl) => ttl == Keep ? "keep" : Core.Durations.Format(ttl);
 }

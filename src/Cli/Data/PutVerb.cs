@@ -23,7 +23,7 @@ internal sealed class PutVerb : KeyspaceVerb
     );
     private readonly Option<TimeSpan?> _ttl = OptionTypes.TimeToLive(
         "--ttl",
-        "The key disappears after this time, like 15m or 7d. keep: its expiry stays."
+        "The key disappears after this time, like 15m or 7d. Or keep its expiry, or never."
     );
     private readonly Option<string> _lease = OptionTypes.Text(
         "--lease",
@@ -71,8 +71,8 @@ internal sealed class PutVerb : KeyspaceVerb
         var value = await ReadValueAsync(context, cancellationToken);
         var keyspace = lease is null ? Keyspace(context) : Keyspace(context).WithLease(LeaseIds.Check(lease));
         var level = await context.ReadLevelAsync(_level, keyspace.Name, cancellationToken);
-        if (ttl == Ttl.Keep)
-            await WarnOfLeaseAsync(context, keyspace.Name, key, cancellationToken);
+        if (!ifAbsent && lease is null && (ttl == Ttl.Keep || (ttl is null && ifVersion is not null)))
+            await RequireChoiceAsync(context, keyspace.Name, key, ttl, cancellationToken);
         string? version = null;
         if (ifAbsent)
             version = await keyspace.TryAddAsync(key, value, ttl, cancellationToken)
@@ -91,19 +91,28 @@ internal sealed class PutVerb : KeyspaceVerb
         return ExitCode.Success;
     }
 
-    /// <summary>Who asks to keep the expiry expects that the key still ends. The put reports any failure.</summary>
-    private static async Task WarnOfLeaseAsync(
+    /// <summary>
+    /// Who changes a version, or asks to keep the expiry, expects that the key still ends. The put reports any failure
+    /// of this read.
+    /// </summary>
+    private static async Task RequireChoiceAsync(
         VerbContext context,
         string keyspace,
         Key key,
+        TimeSpan? ttl,
         CancellationToken cancellationToken
     )
     {
         var read = Call.Harmless(HttpMethod.Get, key.PathBelow("/v1/kv", keyspace));
-        if ((await context.Connection.SendAsync(read, cancellationToken)).LeaseDigest is { } lease)
-            context.Output.Note(
-                $"Warning: the key belongs to lease {lease}. A put without --lease takes it out, "
-                    + "so that it stays when the lease ends."
+        var found = await context.Connection.SendAsync(read, cancellationToken);
+        if (found.LeaseDigest is { } lease)
+            throw new VerbException(
+                $"The key belongs to lease {lease}, and would stay for ever after this put. "
+                    + "Give its --lease, or take it out with --ttl never or a duration."
+            );
+        if (found.ExpiresAt is not null && ttl is null)
+            throw new VerbException(
+                "The key expires, and would stay for ever after this put. Give --ttl keep, --ttl never or a duration."
             );
     }
 

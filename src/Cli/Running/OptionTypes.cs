@@ -62,18 +62,23 @@ internal static class OptionTypes
                 ),
         };
 
-    /// <summary>A duration, or <c>keep</c> for <see cref="Client.Ttl.Keep"/>.</summary>
+    /// <summary>A duration, or <c>keep</c> or <c>never</c> for those of <see cref="Client.Ttl"/>.</summary>
     public static Option<TimeSpan?> TimeToLive(string name, string description) =>
         new(name)
         {
             Description = description,
             HelpName = "DURATION",
             CustomParser = result =>
-                (result.Tokens[0].Value == "keep" ? Client.Ttl.Keep : ParseDuration(result.Tokens[0].Value))
+                result.Tokens[0].Value switch
+                {
+                    "keep" => Client.Ttl.Keep,
+                    "never" => Client.Ttl.Never,
+                    var text => ParseDuration(text),
+                }
                 ?? Refuse<TimeSpan>(
                     result,
                     name,
-                    "a whole number above 0 with its unit, like 500ms, 30s, 15m, 1h or 7d, or keep"
+                    "a whole number above 0 with its unit, like 500ms, 30s, 15m, 1h or 7d, or keep, or never"
                 ),
         };
 

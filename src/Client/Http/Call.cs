@@ -174,7 +174,7 @@ internal sealed class Call
         WithQuery(path, string.IsNullOrEmpty(cursor) ? "" : $"cursor={Uri.EscapeDataString(cursor)}");
 
     public static string WithTimeToLive(string path, TimeSpan? ttl) =>
-        WithQuery(path, ttl is { } time ? $"ttl={Ttl.Format(time)}" : "");
+        WithQuery(path, Ttl.ToSent(ttl) is { } time ? $"ttl={Ttl.Format(time)}" : "");
 
     public Call Named(string operation, string? keyspace = null)
     {

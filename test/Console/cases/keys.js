@@ -116,16 +116,15 @@ export function keyCases() {
         assert.equal(await expiry(), before);
     });
 
-    scenario('a key shows its lease, and an edit warns that it takes the key out', { role: 'writer' }, async tab => {
+    scenario('a key shows its lease, and offers no edit, which would take it out', { role: 'writer' }, async tab => {
         const { id } = await cluster.call('POST', '/v1/leases', { ttl: '1h' });
         await cluster.put('default', 'worker', 'alive', 'text/plain', `&lease=${id}`);
         const digest = (await cluster.read('default', 'worker')).headers.get('GrainDb-Lease-Digest');
         await tab.visit('keys', { key: 'worker' });
         await tab.sees(digest, 'Value');
         await tab.sees('unless it is renewed', 'Value');
-        await tab.button('Edit').click();
-        await tab.page.getByText('takes the key out of its lease').waitFor();
-        await tab.button('Back').click();
+        await tab.sees('Only the holder of its lease can edit this key', 'Value');
+        assert.equal(await tab.button('Edit').count(), 0);
     });
 
     scenario(

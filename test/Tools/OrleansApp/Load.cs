@@ -84,7 +84,7 @@ internal sealed class Load(IGrainFactory grains, IConfiguration settings) : IDis
     {
         var rows = _client.Value.Keyspace("orleans-state");
         _versions[key] = _versions.TryGetValue(key, out var version)
-            ? await rows.TryUpdateAsync(key, value, version)
+            ? await rows.TryUpdateAsync(key, value, version, Ttl.Never) // without a ttl it would read the key first
                 ?? throw new InvalidOperationException($"{key} has changed")
             : await rows.PutAsync(key, value);
     }

@@ -67,12 +67,27 @@ public sealed class LeaseVerbTests(CliCluster fixture) : IDisposable
         var exported = await _user.SucceedsAsync("export", "--prefix", "copied/");
         var scanned = await _user.SucceedsAsync("scan", "copied/", "--json");
         var imported = await _user.Piping(scanned.Text).SucceedsAsync("import", "-", "--add-prefix", "again/");
-        var kept = await _user.SucceedsAsync("put", "copied/leased", "2", "--ttl", "keep");
+        await _user.FailsAsync(2, "belongs to lease", "put", "copied/leased", "2", "--ttl", "keep");
 
         Assert.Equal(["copied/plain"], exported.Members("key"));
         Assert.Contains("Left out 1 key with a lease", exported.Errors, StringComparison.Ordinal);
         Assert.Contains("Imported 1 row. Skipped 1 row with a lease.", imported.Text, StringComparison.Ordinal);
-        Assert.Contains("belongs to lease", kept.Errors, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("belongs to lease")]
+    [InlineData("The key expires")]
+    public async Task A_put_of_a_version_takes_away_a_lease_or_an_expiry_only_when_it_is_asked_to(string refusal)
+    {
+        await using var lease = await fixture.Client.GrantLeaseAsync(TimeSpan.FromHours(1), Ending);
+        string[] end = refusal == "belongs to lease" ? ["--lease", lease.Id] : ["--ttl", "1h"];
+        var key = $"asked/{end[0]}";
+        var version = (await _user.SucceedsAsync(["put", key, "1", .. end])).Text.Trim();
+
+        await _user.FailsAsync(2, refusal, "put", key, "2", "--if-version", version);
+        await _user.SucceedsAsync("put", key, "2", "--if-version", version, "--ttl", "never");
+
+        Assert.True(await _keys.GetAsync(key, Ending) is { LeaseDigest: null, ExpiresAt: null });
     }
 
     [Fact]

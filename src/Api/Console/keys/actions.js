@@ -10,8 +10,6 @@ import { put, remove, urlOf } from './store.js';
 import { isJsonType, textOf, valueView } from './value.js';
 
 const DOWNLOAD_SECONDS = 60;
-const LEASE_WARNING =
-    ' Saving takes the key out of its lease. It then stays when the lease ends, and a lock is never released.';
 
 const promiseOf = condition =>
     condition['If-Match'] || condition['If-None-Match']
@@ -46,11 +44,7 @@ export function edit(keyspace, key, condition, value = { bytes: utf8(''), conten
     const { label, content, parse } = editorFor(value.bytes);
     ask({
         title: ['Write ', text(key)],
-        explanation: [
-            promiseOf(condition),
-            value.expiresAt && ' The key keeps its expiry.',
-            value.leaseDigest && h('strong', LEASE_WARNING),
-        ],
+        explanation: [promiseOf(condition), value.expiresAt && ' The key keeps its expiry.'],
         fields: [
             area(label, { name: 'typed' }, content),
             field('Media type', { name: 'contentType', value: value.contentType, required: true }),

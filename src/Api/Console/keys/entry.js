@@ -84,9 +84,10 @@ function content({ values, condition }, keyspace, key, asOf) {
         return [
             valueView(value),
             details(value),
+            writes && value.leaseDigest && note('Only the holder of its lease can edit this key and keep it there.'),
             h(
                 'div.row',
-                editButton('Edit', value),
+                !value.leaseDigest && editButton('Edit', value),
                 button('Download', () => download(keyspace, key, asOf)),
                 writes && button('Delete', () => erase(keyspace, key, condition)),
             ),

@@ -81,6 +81,8 @@ internal sealed record KeyChange(QualifiedKey Key, Blob? Value, TimeSpan? Ttl)
     /// <summary>A copy, because the caller may fill its buffer again before the change is sent.</summary>
     public QualifiedKey Key { get; } = Key with { Key = Key.Key.Copy() };
 
+    public TimeSpan? Ttl { get; } = Client.Ttl.ToSent(Ttl);
+
     /// <summary>The id of the lease of a put; null for none.</summary>
     public string? Lease { get; init; }
 

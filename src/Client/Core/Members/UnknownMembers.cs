@@ -26,18 +26,12 @@ internal static class UnknownMembers
         bool isSibling = false
     )
     {
-        if (!contract.CanHaveMembers)
+        if (!MayBeIn(stored, contract))
             return written;
-        if (JsonEncoding.FindMark(stored.Span) is not null)
-            stored = JsonEncoding.ToUtf8(stored.Span).ToArray();
-
         JsonPart old;
         try
         {
-            var reader = new Utf8JsonReader(stored.Span, JsonPart.ReaderOptions);
-            if (!reader.Read() || !MayHaveAny(ref reader, contract, contract.HasRefs))
-                return written;
-            old = JsonPartParser.Parse(stored, contract);
+            old = JsonPartParser.Parse(JsonEncoding.ToUtf8(stored.ToArray()), contract);
         }
         catch (JsonException)
         {
@@ -49,7 +43,22 @@ internal static class UnknownMembers
         return JsonPartWriter.WriteMerged(changed, isSibling);
     }
 
-    /// <summary>The usual case ends here, so this builds nothing. <see cref="JsonPartParser"/> has the last word.</summary>
+    /// <summary>Whether <see cref="Carry"/> can have work with a value. The usual answer is no, so this builds nothing.</summary>
+    public static bool MayBeIn(ReadOnlyMemory<byte> stored, MemberContract contract)
+    {
+        if (!contract.CanHaveMembers)
+            return false;
+        try
+        {
+            var reader = new Utf8JsonReader(JsonEncoding.ToUtf8(stored.Span), JsonPart.ReaderOptions);
+            return reader.Read() && MayHaveAny(ref reader, contract, contract.HasRefs);
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
     private static bool MayHaveAny(ref Utf8JsonReader reader, MemberContract? contract, bool hasRefs)
     {
         if (reader.TokenType == JsonTokenType.StartObject && contract is not null)

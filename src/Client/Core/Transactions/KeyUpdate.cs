@@ -37,12 +37,6 @@ internal sealed class KeyUpdate(
 
     private TimeSpan Left => timeout - time.GetElapsedTime(_began);
 
-    /// <summary>The <c>ttl</c> of a round's put. Only a key with an expiry needs <paramref name="keep"/>.</summary>
-    public static TimeSpan? LifetimeOf(bool exists, DateTimeOffset? expiresAt, TimeSpan? ttl, TimeSpan keep) =>
-        !exists ? ttl
-        : expiresAt is null ? null
-        : keep;
-
     /// <summary>Waits for the next round after a mismatch. False if the time is over.</summary>
     /// <param name="keys">Those that others may have changed. Without any it only pauses.</param>
     public async Task<bool> TryWaitAsync(params (string Keyspace, ReadOnlyMemory<byte> Key)[] keys)

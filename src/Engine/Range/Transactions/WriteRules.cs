@@ -94,13 +94,20 @@ internal static class WriteRules
         if (write.Increment is not { } by)
             return (plain, null, null);
         if (Increment.Make(plain, by, stored, at) is var (put, sum))
-            return (put, sum, null);
+            return (put, sum, stored?.LeaseDigest is null ? null : LeavesLease(write));
         var refusal = Failure.NotApplied(
             ErrorCode.NotAnInteger,
             "an increment needs a 64-bit integer as the present value and as the result"
         );
         return (plain, null, refusal with { Keys = [new ConflictKey(write.Keyspace, plain.Key)] });
     }
+
+    /// <summary>An increment cannot name a lease, so its key would outlive the lease that it has.</summary>
+    private static Failure LeavesLease(TransactWrite write) =>
+        Failure.NotApplied(
+            ErrorCode.InvalidRequest,
+            $"an increment would take a key of {write.Keyspace} out of its lease; put the sum with the lease instead"
+        );
 
     /// <summary>Returns <see cref="TransactResult.Existed"/>.</summary>
     /// <param name="exists">Whether the key of the delete with this index exists.</param>
