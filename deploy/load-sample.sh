@@ -100,8 +100,8 @@ import() { # file array field prefix
     local records found
     json_lines "$files/$1" "$2" >"$body" || fail 1 "$1 has no array $2"
     records=$(wc -l <"$body")
-    "$graindb" import "$body" --endpoint "$endpoint" -k "$keyspace" --format jsonl --key-from "$3" --add-prefix "$4" ||
-        fail 1 "import of $1 failed"
+    "$graindb" import "$body" --endpoint "$endpoint" -k "$keyspace" --format jsonl --key-from "$3" --add-prefix "$4" \
+        --replace || fail 1 "import of $1 failed"
     found=$("$graindb" count "$4" --endpoint "$endpoint" -k "$keyspace") || fail 1 "the count of $4 failed"
     [ "$found" -ge "$records" ] || fail 1 "$1 has $records records, and $4 only $found"
     total=$((total + records))

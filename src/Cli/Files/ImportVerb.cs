@@ -35,6 +35,10 @@ internal sealed class ImportVerb : KeyspaceVerb
         "PREFIX",
         "Put this before every key."
     );
+    private readonly Option<bool> _replace = OptionTypes.Flag(
+        "--replace",
+        "Let rows replace keys that exist, and earlier rows of the same key."
+    );
     private readonly Option<bool> _dryRun = OptionTypes.Flag(
         "--dry-run",
         "Print the rows instead of storing them. Needs no server."
@@ -80,8 +84,9 @@ internal sealed class ImportVerb : KeyspaceVerb
             "import",
             """
             Store the rows of a file of JSON lines or CSV.
-            Rows have key and value, and can have contentType and expiresAt. They replace keys that exist.
+            Rows have key and value, and can have contentType and expiresAt.
             The whole file is checked before the first row is stored.
+            A key that exists with another value stops the import, unless you give --replace.
             Example: graindb import customers.csv --key-from id --add-prefix customers/
             """
         )
@@ -96,6 +101,7 @@ internal sealed class ImportVerb : KeyspaceVerb
                 _columnTypes,
                 _nulls,
                 _addPrefix,
+                _replace,
                 _dryRun,
                 _strict,
                 _format,
@@ -137,33 +143,23 @@ internal sealed class ImportVerb : KeyspaceVerb
             Csv = csv,
         };
 
-        var (rows, repeatsKeys) = Check(context.Output, file, context.Get(_strict), cancellationToken);
+        var (rows, repeatsKeys) = Check(context, file, cancellationToken);
         if (isDryRun)
         {
             Preview(context.Output, file, cancellationToken);
             return ExitCode.Success;
         }
 
-        if (!isEventual)
-            await CheckLeasesAsync(context, file, cancellationToken);
-        using var importer = new Importer(context.Connection.Client, keyspace, isEventual, cancellationToken)
-        {
-            Repeated = repeatsKeys ? new() : null,
-        };
+        var writer = new BatchWriter(
+            context.Connection.Client,
+            keyspace,
+            isEventual,
+            context.Get(_replace),
+            cancellationToken
+        );
+        using var importer = new Importer(writer) { Repeated = repeatsKeys ? new() : null };
         await StoreAsync(context.Output, file, rows, importer, cancellationToken);
         return ExitCode.Success;
-    }
-
-    /// <summary>This never stops an import: <c>--strict</c> judges the file, and not the database.</summary>
-    private async Task CheckLeasesAsync(VerbContext context, ImportFile file, CancellationToken cancellationToken)
-    {
-        var leased = new LeasedRows(context.Connection, KeyspaceName(context));
-        using (var progress = context.Output.Progress())
-            await leased.SearchAsync(file, progress, cancellationToken);
-        if (leased.Problem is { } problem)
-            context.Output.Note($"Not all keys could be checked for leases ({problem}).");
-        if (leased.Warning is { } warning)
-            context.Output.Note($"Warning: {warning}");
     }
 
     private CsvOptions ReadCsvOptions(VerbContext context, RowLayout layout)
@@ -183,13 +179,14 @@ internal sealed class ImportVerb : KeyspaceVerb
         };
     }
 
-    private static (long Rows, bool RepeatsKeys) Check(
-        Output output,
+    private (long Rows, bool RepeatsKeys) Check(
+        VerbContext context,
         ImportFile file,
-        bool isStrict,
         CancellationToken cancellationToken
     )
     {
+        var output = context.Output;
+        var replaces = context.Get(_replace);
         var rows = 0L;
         string? repetition;
         string? problem;
@@ -212,7 +209,11 @@ internal sealed class ImportVerb : KeyspaceVerb
         if (problem is not null)
             output.Note(
                 $"Not all keys could be checked for repeats, which needs a temporary file ({problem}). "
-                    + "Later rows may replace more rows than import says."
+                    + (
+                        replaces
+                            ? "Later rows may replace more rows than import says."
+                            : "A repeated key may stop the import when some rows are stored."
+                    )
             );
         if (file.GuessedHeader is { } header)
             output.Note(
@@ -221,10 +222,14 @@ internal sealed class ImportVerb : KeyspaceVerb
             );
         if (file.SkippedLines > 0)
             output.Note($"Skipped {Shown.Count(file.SkippedLines, "line")} above the header.");
-        var warnings = repetition is null ? file.Warnings : [.. file.Warnings, repetition];
+        var warnings = repetition is null || !replaces ? file.Warnings : [.. file.Warnings, repetition];
         foreach (var warning in warnings)
             output.Note($"Warning: {warning}");
-        if (isStrict && warnings.Count > 0)
+        if (repetition is not null && !replaces)
+            throw new VerbException(
+                $"Nothing is stored, because {repetition} To keep only the last row of each key, give --replace."
+            );
+        if (context.Get(_strict) && warnings.Count > 0)
             throw new VerbException(
                 $"--strict refuses the file for {Shown.Count(warnings.Count, "warning")}. Nothing is stored."
             );
@@ -241,8 +246,7 @@ internal sealed class ImportVerb : KeyspaceVerb
             cancellationToken.ThrowIfCancellationRequested();
             if (line == repeated.ReplacedLine)
                 return $"line {repeated.FirstLine} repeats the key '{Shown.Cut(Shown.Key(row.Key.Bytes))}' "
-                    + $"of line {line}. The last row of each key wins, "
-                    + $"so later rows replace {Shown.Count(repeated.Rows, "row")} of the file."
+                    + $"of line {line}, so that later rows would replace {Shown.Count(repeated.Rows, "row")} of the file."
                     + (file.IsOwnTable ? " To keep all, add another --key-from, or --number-rows." : "");
         }
 
@@ -309,6 +313,12 @@ internal sealed class ImportVerb : KeyspaceVerb
                     + (importer.Repeated is null ? "" : "That counts rows which later ones have replaced. ")
                     + "Some later rows may be stored too. You can import the file again."
             );
+            if (exception is KeyTakenException)
+                throw new VerbException(
+                    $"{exception.Message} To keep both, give this file its own --add-prefix. "
+                        + "To replace what is there, give --replace.",
+                    ExitCode.No
+                );
             if (exception is GrainDbException { Outcome: Outcome.NotApplied } refused && importer.MayHaveStored)
                 throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown }, refused);
             throw;
@@ -328,6 +338,8 @@ internal sealed class ImportVerb : KeyspaceVerb
                 ? $"Imported {Shown.Count(keys, "row")}."
                 : $"Imported {keys} of {importer.Imported} rows. "
                     + $"Later rows with the same key replaced the other {replaced}.";
+        if (importer.Unchanged > 0)
+            summary += $" The keyspace had {importer.Unchanged} of them already.";
         var skipped = importer.Expired > 0 ? $" Skipped {Shown.Count(importer.Expired, "expired row")}." : "";
         if (importer.Leased > 0)
             skipped += $" Skipped {Shown.Count(importer.Leased, "row")} with a lease.";
@@ -339,6 +351,7 @@ internal sealed class ImportVerb : KeyspaceVerb
                 importer.Leased,
                 replaced,
                 keys,
+                importer.Unchanged,
             },
             summary + skipped
         );

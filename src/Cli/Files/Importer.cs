@@ -4,34 +4,25 @@ using GrainDb.Client.Core.Bulk;
 
 namespace GrainDb.Cli.Files;
 
-/// <summary>
-/// Stores rows in batches. The last row of a key wins, and after a failure a known part of the file is certainly
-/// stored.
-/// </summary>
-internal sealed class Importer(
-    GrainDbClient client,
-    string keyspace,
-    bool isEventual,
-    CancellationToken cancellationToken
-) : IDisposable
+/// <summary>Stores rows in batches. After a failure a known part of the file is certainly stored.</summary>
+internal sealed class Importer(BatchWriter writer) : IDisposable
 {
     public const int MaxBatchRows = RowBatch<Key, Row>.MaxRows;
-
-    private const int ParallelEventualWrites = 32;
-
-    private static readonly TimeSpan ShortestTimeToLive = TimeSpan.FromSeconds(1);
 
     /// <summary>The first lines of the batches that are not known to be stored, the open one last.</summary>
     private readonly Queue<long> _firstLines = new();
     private long _forgottenLines;
     private long _lastLine = 1;
-    private RowBatch<Key, Row> _batch = new();
+    private RowBatch<Key, NumberedRow> _batch = new();
 
     /// <summary>Counts anew what the check of the file has counted, because rows can expire between the two.</summary>
     public RepeatedKeys? Repeated { get; init; }
 
-    /// <summary>The rows that were written, with those that a later row has replaced.</summary>
+    /// <summary>The rows that are stored, with those that a later row has replaced.</summary>
     public long Imported => Batches.Stored;
+
+    /// <summary>Those of them that their keys had already.</summary>
+    public long Unchanged => writer.Unchanged;
 
     /// <summary>Rows that were left out because their expiry has passed.</summary>
     public long Expired { get; private set; }
@@ -43,10 +34,10 @@ internal sealed class Importer(
     public long BatchLine => _firstLines.Skip((int)(Batches.StoredBatches - _forgottenLines)).FirstOrDefault(_lastLine);
 
     /// <summary>Whether rows can be there although a batch was refused. Eventual rows are written one by one.</summary>
-    public bool MayHaveStored => Imported > 0 || (isEventual && _batch.Count > 1);
+    public bool MayHaveStored => Imported > 0 || (writer.IsEventual && _batch.Count > 1);
 
     /// <summary>An eventual batch has many requests under way by itself.</summary>
-    private BulkWrite<Key, Row> Batches => field ??= new(isEventual ? ReplaceEachAsync : TransactAsync, isEventual);
+    private BulkWrite<Key, NumberedRow> Batches => field ??= new(writer.WriteAsync, writer.IsEventual);
 
     public static bool HasExpired(Row row) => row.ExpiresAt <= DateTimeOffset.UtcNow;
 
@@ -71,9 +62,13 @@ internal sealed class Importer(
             return;
         }
 
+        // The check of the file misses repeated keys if it gets no temporary file. The database sees only those of
+        // different batches.
+        if (!writer.Replaces && _batch.Rows.TryGetValue(row.Key, out var earlier))
+            throw new KeyTakenException(line, row.Key, $"is also that of line {earlier.Line}");
         if (_batch.Count == 0)
             _firstLines.Enqueue(line);
-        _batch.Add(row.Key, row, BytesOf(row));
+        _batch.Add(row.Key, new(line, row), BytesOf(row));
         Repeated?.Add(line, row.Key);
     }
 
@@ -95,28 +90,4 @@ internal sealed class Importer(
     public void Dispose() => Repeated?.Dispose();
 
     private static int BytesOf(Row row) => row.Key.Bytes.Length + row.Value!.Value.Bytes.Length;
-
-    /// <summary>The API takes only a time to live. So an expiry moves by the time that the request takes.</summary>
-    private static TimeSpan? TimeToLive(Row row) =>
-        (row.ExpiresAt - DateTimeOffset.UtcNow) is var left && left < ShortestTimeToLive ? ShortestTimeToLive : left;
-
-    private Task<TransactionResult> TransactAsync(IReadOnlyDictionary<Key, Row> rows)
-    {
-        var (request, strong) = (new TransactionRequest(), client.Keyspace(keyspace));
-        foreach (var row in rows.Values)
-            request.Put(strong, row.Key, row.Value!.Value, TimeToLive(row));
-        return client.TransactAsync(request, cancellationToken);
-    }
-
-    private Task ReplaceEachAsync(IReadOnlyDictionary<Key, Row> rows) =>
-        Parallel.ForEachAsync(
-            rows.Values,
-            new ParallelOptions
-            {
-                MaxDegreeOfParallelism = ParallelEventualWrites,
-                CancellationToken = cancellationToken,
-            },
-            async (row, token) =>
-                await client.EventualKeyspace(keyspace).ReplaceAsync(row.Key, row.Value!.Value, TimeToLive(row), token)
-        );
 }

@@ -35,7 +35,7 @@ public sealed class CsvGuessTests(CliCluster fixture)
     [InlineData("id  ,name\n1   ,Ada\n", Own, "line 2 keeps the spaces around the cell '1   '")]
     [InlineData("id,phone\n1,'+49 30\n", Own, "line 2 loses the first apostrophe")]
     [InlineData("key,value\na,1\nTotal,1\n", "", "in line 3, may be a line of sums")]
-    [InlineData("key,value\na,1\na,2\n", "", "line 3 repeats the key")]
+    [InlineData("key,value\na,1\na,2\n", "--replace", "line 3 repeats the key")]
     [InlineData("Ada,1815\nBob,1990\n", "--number-rows", "line 1 counts as the header, but '1815' looks like data")]
     [InlineData("name,n\nAda,1\nTotal,1\n", "--number-rows", "in line 3, may be a line of sums")]
     [InlineData("key,value,ttl\na,1,1h\n", "", "ignored ttl")]

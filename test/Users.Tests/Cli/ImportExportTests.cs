@@ -51,6 +51,7 @@ public sealed class ImportExportTests(CliCluster fixture) : IDisposable
 
         await _user.SucceedsAsync("export", path, "--prefix", name);
         await _user.SucceedsAsync("import", path, "--add-prefix", "copy/");
+        await _user.SucceedsAsync("import", path); // every row is equal to its key
 
         foreach (var (index, value) in values.Index())
         {
@@ -87,7 +88,7 @@ public sealed class ImportExportTests(CliCluster fixture) : IDisposable
     {
         var import = await _user
             .Piping(Rows("many", 5100) + "many/0000,second\nmany/0000,last\nmany/old,x,2020-01-01T00:00:00Z")
-            .SucceedsAsync("import");
+            .SucceedsAsync("import", "--replace");
         var export = await _user.SucceedsAsync("export", "--prefix", "many/");
 
         Assert.Equal(
@@ -96,8 +97,8 @@ public sealed class ImportExportTests(CliCluster fixture) : IDisposable
         );
         Assert.Equal(Enumerable.Range(1, 5099).Select(i => $"{i}").Prepend("last"), export.Members("value"));
         Assert.Equal(
-            "Warning: line 5102 repeats the key 'many/0000' of line 2. The last row of each key wins, "
-                + "so later rows replace 2 rows of the file.\n",
+            "Warning: line 5102 repeats the key 'many/0000' of line 2, "
+                + "so that later rows would replace 2 rows of the file.\n",
             import.Errors + export.Errors
         );
     }
@@ -135,7 +136,7 @@ public sealed class ImportExportTests(CliCluster fixture) : IDisposable
     public async Task A_second_import_replaces_the_values_of_an_eventual_keyspace()
     {
         await _user.Piping("key,value\nbob,old").SucceedsAsync("import", "-k", "carts");
-        await _user.Piping("key,value\nbob,new").SucceedsAsync("import", "-k", "carts");
+        await _user.Piping("key,value\nbob,new").SucceedsAsync("import", "--replace", "-k", "carts");
 
         Assert.Equal(
             ["new"],

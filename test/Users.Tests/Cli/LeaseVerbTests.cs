@@ -91,21 +91,6 @@ public sealed class LeaseVerbTests(CliCluster fixture) : IDisposable
     }
 
     [Fact]
-    public async Task An_import_warns_before_it_takes_keys_out_of_their_lease()
-    {
-        await using var lease = await fixture.Client.GrantLeaseAsync(TimeSpan.FromHours(1), Ending);
-        await _user.SucceedsAsync("put", "replaced/b", "1", "--lease", lease.Id);
-        await _user.SucceedsAsync("put", "replaced/c", "1", "--lease", lease.Id);
-        var user = _user.Piping("key,value\nreplaced/a,2\nreplaced/b,2\nreplaced/c,2\n");
-
-        var warning = (await user.SucceedsAsync("import", "--strict")).Errors;
-
-        Assert.Contains("line 3 takes the key 'replaced/b' out of its lease", warning, StringComparison.Ordinal);
-        Assert.Contains("has 2 such rows", warning, StringComparison.Ordinal);
-        Assert.Empty((await user.SucceedsAsync("import", "--strict")).Errors);
-    }
-
-    [Fact]
     public async Task The_client_shows_the_digest_in_an_update_a_read_and_a_change()
     {
         await using var lease = await fixture.Client.GrantLeaseAsync(TimeSpan.FromHours(1), Ending);

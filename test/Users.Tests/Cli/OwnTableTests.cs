@@ -16,16 +16,24 @@ public sealed class OwnTableTests(CliCluster fixture)
     {
         var user = fixture.User.Piping(Lines);
 
-        var text = await user.SucceedsAsync("import", "--key-from", "order", "--add-prefix", "lines/");
-        var json = await user.SucceedsAsync("import", "--key-from", "order", "--add-prefix", "lines/", "--json");
+        var text = await user.SucceedsAsync("import", "--key-from", "order", "--add-prefix", "lines/", "--replace");
+        var json = await user.SucceedsAsync(
+            "import",
+            "--key-from",
+            "order",
+            "--add-prefix",
+            "lines/",
+            "--replace",
+            "--json"
+        );
 
         Assert.Equal(["Imported 2 of 4 rows. Later rows with the same key replaced the other 2."], text.Lines);
         Assert.Equal(
-            "Warning: line 3 repeats the key 'lines/10' of line 2. The last row of each key wins, so later rows "
+            "Warning: line 3 repeats the key 'lines/10' of line 2, so that later rows would "
                 + "replace 2 rows of the file. To keep all, add another --key-from, or --number-rows.\n",
             text.Errors
         );
-        Assert.Equal(["""{"imported":4,"expired":0,"leased":0,"replaced":2,"keys":2}"""], json.Lines);
+        Assert.Equal(["""{"imported":4,"expired":0,"leased":0,"replaced":2,"keys":2,"unchanged":0}"""], json.Lines);
         Assert.Equal(2, (await fixture.User.SucceedsAsync("export", "--prefix", "lines/")).Lines.Length);
     }
 
@@ -33,7 +41,7 @@ public sealed class OwnTableTests(CliCluster fixture)
     public Task Strict_refuses_a_repeated_key_however_far_its_rows_are_apart() =>
         Offline
             .Piping($"id,x\n{string.Concat(Enumerable.Range(0, 10_002).Select(id => $"{id},\n"))}0,\n")
-            .FailsAsync(2, "line 10004 repeats the key '0' of line 2", DryRun("--key-from id --strict"));
+            .FailsAsync(2, "line 10004 repeats the key '0' of line 2", DryRun("--key-from id --replace --strict"));
 
     [Fact]
     public Task A_row_that_is_skipped_replaces_nothing() =>
