@@ -203,7 +203,8 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="kind">What it stores. This cannot change later.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="GrainDbException">
-    /// It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.
+    /// It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind, or was created without
+    /// these regions and never changed.
     /// </exception>
     public Task CreateKeyspaceInAsync(
         string name,
@@ -213,13 +214,15 @@ public sealed class GrainDbClient : IDisposable
     ) => CreateAsync(name, regions, kind, retention: null, cancellationToken);
 
     /// <summary>
-    /// Creates a strong keyspace that keeps old versions for some time. One that exists keeps its settings.
+    /// Creates a strong keyspace that keeps old versions for some time. If it exists, its retention is raised, unless
+    /// somebody has chosen another one than the default.
     /// </summary>
     /// <param name="name">Its name.</param>
     /// <param name="retention">How long its past can be read: 1 minute to 365 days.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="GrainDbException">
-    /// It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.
+    /// It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind, and
+    /// <c>forbidden</c> if the API key may not raise its retention.
     /// </exception>
     public Task CreateKeyspaceWithRetentionAsync(
         string name,
@@ -237,30 +240,7 @@ public sealed class GrainDbClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(regions);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        var settings = KeyspaceRequest.Write(KeyspaceRequest.PolicyOf(kind), regions, retention);
-        try
-        {
-            await Backend.Catalog.CreateKeyspaceAsync(name, settings, cancellationToken);
-        }
-        catch (GrainDbException refusal) when (refusal.Code is Failure.KeyspaceExists or Failure.Forbidden)
-        {
-            // The database also refuses if only settings differ, which an operator may have changed. An API key that is
-            // no operator's then gets forbidden.
-            if (await FindKindAsync(refusal) != kind)
-                throw;
-        }
-
-        async Task<KeyspaceKind?> FindKindAsync(GrainDbException refusal)
-        {
-            try
-            {
-                return await Backend.Catalog.GetKindAsync(name, cancellationToken);
-            }
-            catch (GrainDbException failed) when (refusal.Code == Failure.Forbidden && !failed.Failure.IsTemporary)
-            {
-                return null;
-            }
-        }
+        await new KeyspaceDeclaration(name, kind, regions, retention).EnsureAsync(Backend.Catalog, cancellationToken);
     }
 
     /// <summary>Lists the keyspaces that the client's API key can see, by name.</summary>
@@ -286,7 +266,8 @@ public sealed class GrainDbClient : IDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(splitKeys);
-        await Backend.Catalog.SetSplitKeysAsync(name, KeyspaceRequest.WriteSplitKeys(splitKeys), cancellationToken);
+        var patch = KeyspaceRequest.WriteSplitKeys(splitKeys);
+        await Backend.Catalog.ChangeKeyspaceAsync("set_split_keys", name, patch, cancellationToken);
     }
 
     /// <summary>Deletes a keyspace with all its keys and their history.</summary>

@@ -9,8 +9,8 @@ namespace GrainDb.Providers;
 public sealed class GrainDbStorageOptions() : GrainDbProviderOptions("orleans-state"), IStorageProviderSerializerOptions
 {
     /// <summary>
-    /// How long earlier states can be read: 1 minute to 365 days, 10 minutes by default. It counts only when the
-    /// provider creates the keyspace.
+    /// How long earlier states can be read: 1 minute to 365 days, 10 minutes by default. A keyspace that exists gets it
+    /// only if that raises a retention which still has its default.
     /// </summary>
     public TimeSpan Retention
     {

@@ -158,6 +158,25 @@ public sealed class RegistrationTests(Hosts hosts)
     }
 
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_storage_raises_a_retention_that_nobody_has_chosen(Way way)
+    {
+        var database = hosts.NewTable(way).Database;
+        var keyspace = $"k{NewName()}";
+
+        Assert.Equal("10m", await StartWithAsync(retention: null));
+        Assert.Equal("7d", await StartWithAsync(TimeSpan.FromDays(7)));
+        Assert.Equal("7d", await StartWithAsync(retention: null));
+        await database.Backend.Catalog.ChangeKeyspaceAsync("shorten", keyspace, [.. """{"retention":"5m"}"""u8], Token);
+        Assert.Equal("5m", await StartWithAsync(TimeSpan.FromDays(7)));
+
+        async Task<string?> StartWithAsync(TimeSpan? retention)
+        {
+            await new RowTable(database, keyspace, "app", () => retention).PrepareAsync(Token);
+            return (await database.Backend.Catalog.GetKeyspaceAsync(keyspace, Token)).Retention;
+        }
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
     public async Task An_eventual_keyspace_is_refused(Way way)
     {
         var table = new RowTable(hosts.NewTable(way).Database, "cache", "app", () => RowTable.DefaultRetention);

@@ -18,11 +18,10 @@ internal sealed class HttpCatalog(Transport transport) : ICatalogBackend
             cancellationToken
         );
 
-    public async Task<KeyspaceKind> GetKindAsync(string name, CancellationToken cancellationToken)
+    public async Task<KeyspaceDocument> GetKeyspaceAsync(string name, CancellationToken cancellationToken)
     {
         var call = Call.Harmless(HttpMethod.Get, PathOf(name)).Named("describe", name);
-        var keyspace = (await SendAsync(call, cancellationToken)).Read(WireJson.Default.ListedKeyspace);
-        return KeyspaceRequest.KindOf(keyspace.Conflict);
+        return (await SendAsync(call, cancellationToken)).Read(WireJson.Default.KeyspaceDocument);
     }
 
     public async Task<IReadOnlyList<KeyspaceInfo>> ListKeyspacesAsync(CancellationToken cancellationToken)
@@ -36,9 +35,14 @@ internal sealed class HttpCatalog(Transport transport) : ICatalogBackend
         ));
     }
 
-    public Task SetSplitKeysAsync(string name, byte[] settings, CancellationToken cancellationToken) =>
+    public Task ChangeKeyspaceAsync(
+        string operation,
+        string name,
+        byte[] settings,
+        CancellationToken cancellationToken
+    ) =>
         SendAsync(
-            Call.Write(HttpMethod.Patch, PathOf(name), body: settings, mediaType: Json).Named("set_split_keys", name),
+            Call.Write(HttpMethod.Patch, PathOf(name), body: settings, mediaType: Json).Named(operation, name),
             cancellationToken
         );
 

@@ -52,12 +52,12 @@ internal sealed class Databases(IOptions<ClusterOptions> cluster, OwnNode? ownNo
 
     /// <summary>
     /// Any storage of a keyspace may be the one that creates it. All take the longest retention that one has set.
+    /// Null if none has.
     /// </summary>
-    private TimeSpan RetentionOf(List<GrainDbProviderOptions> users)
+    private TimeSpan? RetentionOf(List<GrainDbProviderOptions> users)
     {
         lock (_gate)
-            return users.OfType<GrainDbStorageOptions>().Max(storage => storage.GivenRetention)
-                ?? RowTable.DefaultRetention;
+            return users.OfType<GrainDbStorageOptions>().Max(storage => storage.GivenRetention);
     }
 
     private bool NamesOwnNode(GrainDbProviderOptions options) =>

@@ -22,7 +22,7 @@ internal sealed class RowTable
     private readonly Keyspace<Blob> _rows;
     private readonly Preparation _creation;
 
-    public RowTable(GrainDbClient database, string keyspace, string serviceId, Func<TimeSpan> retention)
+    public RowTable(GrainDbClient database, string keyspace, string serviceId, Func<TimeSpan?> retention)
     {
         Database = database;
         _rows = database.Keyspace(keyspace);
@@ -247,11 +247,13 @@ internal sealed class RowTable
     /// <summary>
     /// Reads first, because the API key of a writer may not create keyspaces. Only a strong keyspace has a history.
     /// </summary>
-    private async Task CreateIfMissingAsync(TimeSpan retention)
+    private async Task CreateIfMissingAsync(TimeSpan? retention)
     {
         try
         {
             await _rows.HistoryAsync(Root).AnyAsync();
+            if (retention is not null)
+                await RaiseRetentionAsync(retention);
             return;
         }
         catch (GrainDbException exception)
@@ -264,7 +266,7 @@ internal sealed class RowTable
 
         try
         {
-            await Database.CreateKeyspaceWithRetentionAsync(Keyspace, retention);
+            await Database.CreateKeyspaceWithRetentionAsync(Keyspace, retention ?? DefaultRetention);
         }
         catch (GrainDbException exception)
         {
@@ -275,6 +277,28 @@ internal sealed class RowTable
                         ? $"An operator must create the strong keyspace '{Keyspace}'"
                         : $"Cannot create the keyspace '{Keyspace}'"
                 );
+        }
+    }
+
+    private async Task RaiseRetentionAsync(TimeSpan? retention)
+    {
+        var catalog = Database.Backend.Catalog;
+        var declaration = new KeyspaceDeclaration(Keyspace, KeyspaceKind.Strong, [], retention);
+        try
+        {
+            var existing = await catalog.GetKeyspaceAsync(Keyspace, CancellationToken.None);
+            await declaration.RaiseRetentionAsync(catalog, existing, CancellationToken.None);
+        }
+        catch (GrainDbException exception) when (exception.Failure.IsTemporary)
+        {
+            // A silo must start on a full disk, and in a region that is cut off from the catalog. Its next start asks
+            // again.
+        }
+        catch (GrainDbException exception)
+        {
+            throw GrainDbStorageException
+                .Of(exception)
+                .About($"Cannot raise the retention of the keyspace '{Keyspace}'");
         }
     }
 }

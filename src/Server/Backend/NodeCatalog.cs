@@ -1,3 +1,4 @@
+using System.Text.Json;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Keyspaces;
 using GrainDb.Api.Queries;
@@ -24,11 +25,11 @@ internal sealed class NodeCatalog(NodeAccess node) : ICatalogBackend
             cancellationToken
         );
 
-    public Task<KeyspaceKind> GetKindAsync(string name, CancellationToken cancellationToken) =>
+    public Task<KeyspaceDocument> GetKeyspaceAsync(string name, CancellationToken cancellationToken) =>
         ReadAsync(
             new("describe", name),
             async deadline =>
-                KindOf(await Keyspaces.GetAsync(name, deadline.Token) ?? throw KeyspacesApi.NotFound(name)),
+                DocumentOf(await Keyspaces.GetAsync(name, deadline.Token) ?? throw KeyspacesApi.NotFound(name)),
             cancellationToken
         );
 
@@ -42,9 +43,14 @@ internal sealed class NodeCatalog(NodeAccess node) : ICatalogBackend
         return [.. all.Select(each => new KeyspaceInfo(each.Name, KindOf(each), KeyspaceView.Of(each).System))];
     }
 
-    public Task SetSplitKeysAsync(string name, byte[] settings, CancellationToken cancellationToken) =>
+    public Task ChangeKeyspaceAsync(
+        string operation,
+        string name,
+        byte[] settings,
+        CancellationToken cancellationToken
+    ) =>
         ChangeAsync(
-            new("set_split_keys", name),
+            new(operation, name),
             token =>
                 Keyspaces.UpdateAsync(name, KeyspaceBinder.BindPatch(name, Parse(settings)), idempotency: null, token),
             cancellationToken
@@ -94,6 +100,15 @@ internal sealed class NodeCatalog(NodeAccess node) : ICatalogBackend
         );
 
     private static KeyspaceBody Parse(byte[] settings) => JsonBody.Parse(settings, KeyspaceJson.Default.KeyspaceBody);
+
+    private static KeyspaceDocument DocumentOf(KeyspaceDescriptor keyspace)
+    {
+        var view = KeyspaceView.Of(keyspace);
+        JsonElement? regions = view.Regions is null
+            ? null
+            : JsonSerializer.SerializeToElement(view.Regions, JsonSerializerOptions.Web);
+        return new(view.Name, view.Conflict, view.System, view.Retention, view.Generation, regions);
+    }
 
     private static KeyspaceKind KindOf(KeyspaceDescriptor keyspace) =>
         KeyspaceRequest.KindOf(KeyspaceView.Of(keyspace).Conflict);

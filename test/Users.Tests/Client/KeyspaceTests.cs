@@ -253,6 +253,37 @@ public abstract class KeyspaceTests(ClusterFixture fixture)
             ).Code;
     }
 
+    [Fact]
+    public async Task A_retention_is_raised_while_it_has_its_default_and_then_is_left_to_the_operator()
+    {
+        var (db, month) = (fixture.Client, TimeSpan.FromDays(30));
+        await db.CreateKeyspaceAsync("contracts", cancellationToken: Ending);
+
+        await db.CreateKeyspaceWithRetentionAsync("contracts", TimeSpan.FromMinutes(2), Ending);
+        Assert.Equal("1h", await RetentionAsync());
+        await db.CreateKeyspaceWithRetentionAsync("contracts", month, Ending);
+        Assert.Equal("30d", await RetentionAsync());
+
+        await db.Backend.Catalog.ChangeKeyspaceAsync("shorten", "contracts", [.. """{"retention":"5m"}"""u8], Ending);
+        await db.CreateKeyspaceWithRetentionAsync("contracts", month, Ending);
+        Assert.Equal("5m", await RetentionAsync());
+
+        async Task<string?> RetentionAsync() =>
+            (await db.Backend.Catalog.GetKeyspaceAsync("contracts", Ending)).Retention;
+    }
+
+    [Fact]
+    public async Task A_keyspace_that_never_had_the_regions_of_a_program_is_refused()
+    {
+        await fixture.Client.CreateKeyspaceInAsync("placed", ["local"], cancellationToken: Ending);
+
+        var refusal = await Assert.ThrowsAsync<GrainDbException>(() =>
+            fixture.Client.CreateKeyspaceInAsync("placed", ["moon"], cancellationToken: Ending)
+        );
+
+        Assert.Contains("'placed' in moon, but it was created with", refusal.Message, StringComparison.Ordinal);
+    }
+
     [Collection(nameof(SiloFixture))]
     public sealed class InSilo(SiloFixture silos) : KeyspaceTests(silos);
 

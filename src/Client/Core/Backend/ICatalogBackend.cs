@@ -1,3 +1,5 @@
+using GrainDb.Client.Wire;
+
 namespace GrainDb.Client.Core.Backend;
 
 /// <summary>Keyspaces and their indexes. Settings and definitions have the JSON of the HTTP API.</summary>
@@ -6,11 +8,12 @@ internal interface ICatalogBackend
     /// <summary>Fails with <c>keyspace_exists</c> if the keyspace exists with other settings.</summary>
     Task CreateKeyspaceAsync(string name, byte[] settings, CancellationToken cancellationToken);
 
-    Task<KeyspaceKind> GetKindAsync(string name, CancellationToken cancellationToken);
+    Task<KeyspaceDocument> GetKeyspaceAsync(string name, CancellationToken cancellationToken);
 
     Task<IReadOnlyList<KeyspaceInfo>> ListKeyspacesAsync(CancellationToken cancellationToken);
 
-    Task SetSplitKeysAsync(string name, byte[] settings, CancellationToken cancellationToken);
+    /// <summary>Changes some settings. The operation names the call in spans and metrics.</summary>
+    Task ChangeKeyspaceAsync(string operation, string name, byte[] settings, CancellationToken cancellationToken);
 
     Task DeleteKeyspaceAsync(string name, CancellationToken cancellationToken);
 

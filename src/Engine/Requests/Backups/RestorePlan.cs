@@ -247,6 +247,9 @@ internal sealed record RestorePlan(
             Name = name ?? saved.Name,
             ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor,
             RestoredTo = at,
+
+            // Clients take the first generation for a keyspace that nobody has moved. This one may have been, or is now.
+            Generation = saved.Generation + 1,
         };
         if (
             (SystemKeyspaces.IsBackedUp(saved.Name) ? RegionRules.Check(target) : KeyspaceRules.Check(target)) is
