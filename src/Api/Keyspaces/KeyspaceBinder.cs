@@ -167,6 +167,7 @@ internal static class KeyspaceBinder
                     ? Bounded("replicationFactor", factor, KeyspaceLimits.MaxReplicationFactor)
                     : null,
                 Regions = regions,
+                OmittedRegions = [.. RegionsBinder.FindOmitted(body.Regions)],
                 Backups = BindBackups(body),
                 SplitKeys = body.SplitKeys is null ? null : BindSplitKeys(body.SplitKeys, KeyspacePartitioning.Range),
             };

@@ -31,6 +31,23 @@ internal static class RegionsBinder
         }
     }
 
+    /// <summary>Lists the optional members that are missing in regions which <see cref="Bind"/> has accepted.</summary>
+    public static IEnumerable<(string Prefix, RegionMember Member)> FindOmitted(JsonElement regions)
+    {
+        if (regions.ValueKind != JsonValueKind.Object)
+            yield break;
+        if (IsMissing(Member(regions, "rules")))
+            yield return ("", RegionMember.Rules);
+        foreach (var rule in List(Member(regions, "rules"), "regions.rules", (each, _) => each).Prepend(regions))
+        {
+            var prefix = Member(rule, "prefix").ToString();
+            if (IsMissing(Member(rule, "readers")))
+                yield return (prefix, RegionMember.Readers);
+            if (IsMissing(Member(rule, "survive")))
+                yield return (prefix, RegionMember.Survive);
+        }
+    }
+
     private static KeyspaceRegions BindHomes(JsonElement regions)
     {
         var rule = BindRule(regions, "regions", "rules");

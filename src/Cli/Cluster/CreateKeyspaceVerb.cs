@@ -36,7 +36,7 @@ internal sealed class CreateKeyspaceVerb : Verb
             ["family"] = conflict is null ? "strong" : "eventual",
             ["conflict"] = conflict,
         };
-        if (_regions.Read(context) is { } regions)
+        if (RegionsOf(_regions.Read(context)) is { } regions)
             body["regions"] = regions;
         var keyspace = await context.Connection.ChangeAsync(
             HttpMethod.Put,
@@ -46,5 +46,17 @@ internal sealed class CreateKeyspaceVerb : Verb
         );
         context.Output.Result(keyspace, $"Keyspace {name} is ready.");
         return ExitCode.Success;
+    }
+
+    /// <summary>The member <c>regions</c> of the request; null if no option was given.</summary>
+    private static object? RegionsOf(RegionChange options)
+    {
+        if (!options.IsForStrong)
+            return options.IsForEventual ? options.Copies : null;
+        if (options.Home is null)
+            throw new VerbException("--survive, --reader and --rule need --home.");
+        if (options.IsForEventual)
+            throw new VerbException("--home is for strong keyspaces and --in for eventual ones; give one of them.");
+        return options.ApplyTo(new Placement(Prefix: null, options.Home, Placement.SurviveNode, Readers: []));
     }
 }

@@ -41,8 +41,7 @@ internal static class Operations
         string id,
         JsonElement? begun,
         bool waits,
-        CancellationToken cancellationToken,
-        Func<JsonElement, object>? toDocument = null
+        CancellationToken cancellationToken
     )
     {
         var path = $"/v1/operations/{UrlPath.Segment(id)}";
@@ -71,7 +70,7 @@ internal static class Operations
             );
         }
 
-        context.Output.Result(toDocument?.Invoke(operation) ?? operation, Describe(operation));
+        context.Output.Result(operation, Describe(operation));
         return operation.Text("state") == "cancelled" ? ExitCode.No : ExitCode.Success;
     }
 

@@ -38,44 +38,12 @@ internal sealed class RegionOptions
             verb.Add(option);
     }
 
-    /// <summary>The member <c>regions</c> of a request; null if no option was given.</summary>
-    public object? Read(VerbContext context)
-    {
-        var (home, survive, readers, rules) = (
+    public RegionChange Read(VerbContext context) =>
+        new(
             context.Get(_home),
             context.Get(_survive),
             context.Get(_readers) ?? [],
-            context.Get(_rules) ?? []
+            Array.ConvertAll(context.Get(_rules) ?? [], Placement.ParseRule),
+            context.Get(_copies) ?? []
         );
-        var copies = context.Get(_copies) ?? [];
-        if (home is null && (survive is not null || readers.Length + rules.Length > 0))
-            throw new VerbException("--survive, --reader and --rule need --home.");
-        if (home is not null && copies.Length > 0)
-            throw new VerbException("--home is for strong keyspaces and --in for eventual ones; give one of them.");
-        if (home is null)
-            return copies.Length > 0 ? copies : null;
-        return new
-        {
-            home,
-            survive,
-            readers,
-            rules = rules.Select(rule => ReadRule(rule, survive)).ToList(),
-        };
-    }
-
-    /// <summary>A prefix may contain the equals sign, so the last one counts.</summary>
-    private static object ReadRule(string text, string? survive)
-    {
-        var end = text.LastIndexOf('=');
-        if (end < 1 || end == text.Length - 1)
-            throw new VerbException($"--rule is '{text}'; it must be like us/=us or us/=us,eu.");
-        var regions = text[(end + 1)..].Split(',');
-        return new
-        {
-            prefix = text[..end],
-            home = regions[0],
-            survive,
-            readers = regions[1..],
-        };
-    }
 }

@@ -18,6 +18,19 @@ public sealed record KeyspaceChange(KeyspaceDescriptor Keyspace, bool Created, b
     public bool AwaitsBackup { get; init; }
 }
 
+/// <summary>The members of a keyspace's regions, or of a rule, that a request can leave out.</summary>
+public enum RegionMember
+{
+    /// <summary>The rules for prefixes.</summary>
+    Rules,
+
+    /// <summary>The regions with a reader.</summary>
+    Readers,
+
+    /// <summary>What the keys outlive.</summary>
+    Survive,
+}
+
 /// <summary>A change of a keyspace. Everything else is fixed at its creation.</summary>
 /// <param name="Retention">How long old versions stay readable; null to keep it as it is.</param>
 /// <param name="DefaultIsolation">
@@ -34,6 +47,11 @@ public sealed record KeyspacePatch(TimeSpan? Retention, IsolationLevel? DefaultI
     /// The new regions, which replace all rules; null to keep them. Ranges are split and moved in the background.
     /// </summary>
     public KeyspaceRegions? Regions { get; init; }
+
+    /// <summary>
+    /// What the request has left out of <see cref="Regions"/>: each with the prefix of its rule, or an empty one.
+    /// </summary>
+    public IReadOnlyList<(string Prefix, RegionMember Member)> OmittedRegions { get; init; } = [];
 
     /// <summary>
     /// The new split keys, ascending, which replace all earlier ones; null to keep them. Where a key is no bound of

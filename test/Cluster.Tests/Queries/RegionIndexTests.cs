@@ -44,7 +44,7 @@ public sealed class RegionIndexTests
         await UntilAsync(() => us.View.FindKeyspace(old) is null);
 
         await cluster.HealAsync();
-        await us.SendAsync("PATCH /v1/keyspaces/bank", 200, "{'regions':{'home':'ap'}}");
+        await us.SendAsync("PATCH /v1/keyspaces/bank", 200, "{'regions':{'home':'ap','readers':[]}}");
         await us.UntilReadyAsync();
         Assert.Equal("ap1", Assert.Single(us.Entries!.Ranges[0].AllReplicas).Node);
         Assert.Equal("4 2 1", await us.TotalsAsync());

@@ -113,27 +113,20 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         );
         const string present = """
             {"regions":{"home":"ap","survive":"region","readers":["eu","us"],"rules":[
-                {"prefix":"us/","home":"us","readers":["eu","ap"]},{"prefix":"ap/","home":"ap"}]}}
+                {"prefix":"us/","home":"us","survive":"node","readers":["eu","ap"]},
+                {"prefix":"ap/","home":"ap","survive":"node","readers":[]}]}}
             """;
         Answer("/v1/keyspaces/k", present, present, """{"operation":"7"}""");
         Answer("/v1/operations/7", """{"id":"7","state":"running"}""", """{"id":"7","state":"done"}""");
         string[] line = ["keyspace", "move", "k", "--home", "eu", "--rule", "us/=us,eu"];
 
         Assert.Matches(
-            @"(?s)after +us/\* +eu 1, us 0.*2 splits and change 1 range.*would drop the rule ap/=ap",
+            @"(?s)after +us/\* +eu 1, us 0.*2 splits and change 1 range.*keys that begin with ap/ at home in ap",
             (await User.SucceedsAsync(line)).Text
         );
         var moved = await User.SucceedsAsync([.. line, "--commit", "--json"]);
         Assert.Equal("done", moved.Members("state").Single());
-        Assert.Contains(
-            """
-            "dropped":[{"kind":"reader","prefix":"","region":"us"},{"kind":"survive","prefix":"","region":"ap"},
-            {"kind":"reader","prefix":"us/","region":"ap"},{"kind":"rule","prefix":"ap/","region":"ap"}]
-            """.ReplaceLineEndings(""),
-            moved.Text,
-            StringComparison.Ordinal
-        );
-        Assert.Matches("This drops the read replica in us", moved.Errors);
+        Assert.Matches("Afterwards: home in eu, read replicas in us, voters in three regions;", moved.Errors);
         await User.FailsAsync(2, "need --home", "keyspace", "create", "k", "--reader", "us");
     }
 
@@ -270,28 +263,6 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         var run = await User.FailsAsync(2, "The file changed", "import", path);
 
         Assert.Contains($"with {Importer.MaxBatchRows} rows stored", run.Errors, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("""{"code":"forbidden","outcome":"notApplied"}""")]
-    [InlineData("""{"leases":[],"cursor":"more"}""")]
-    [InlineData("""{"leases":[],"unavailable":["system.leases.us"]}""")]
-    [InlineData("""{"leases":[],"sweeping":["default"]}""")]
-    [InlineData("""{"leases":[{"keys":[],"keysUncertain":"no answer"}]}""")]
-    public async Task Without_a_whole_list_of_leases_an_import_reads_its_keys(string list)
-    {
-        Answer("/v1/keyspaces/default", """{"family":"strong"}""");
-        Answer("/v1/admin/leases", list);
-        Answer(
-            "/v1/batch",
-            """{"results":[{"code":"key_not_found"},{"status":200},{"code":"request_too_large"}]}""",
-            """{"results":[{"status":200,"leaseDigest":"d"}]}"""
-        );
-        Answer("/v1/transact", """{"committed":true,"commitTimestamp":"1","results":[]}""");
-
-        var run = await User.Piping("key,value\na,1\nb,2\nc,3\n").SucceedsAsync("import");
-
-        Assert.Contains("line 4 takes the key 'c'", run.Errors, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -47,6 +47,7 @@ internal static class KeyspacePatches
         if ((existing.IsSystem ? RegionRules.Check(changed) : KeyspaceRules.Check(changed)) is { } invalid)
             throw new GrainDbException(invalid);
         IndexRows.RequireOneRule(changed);
+        OmittedRegions.RequireNoneDropped(existing, patch);
         if (changed.Regions is not null && (patch.Regions is not null || patch.ReplicationFactor is not null))
             changed = Fit(snapshot, changed);
         else if (
