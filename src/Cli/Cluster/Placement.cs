@@ -24,7 +24,7 @@ internal sealed record Placement(
 
     public static Placement Of(JsonElement regions) => regions.Deserialize<Placement>()!;
 
-    /// <summary>Reads the value of <c>--rule</c>. A prefix may contain the equals sign, so the last one counts.</summary>
+    /// <summary>Reads a <c>--rule</c>. A prefix may contain the equals sign, so the last one counts.</summary>
     public static Placement ParseRule(string text)
     {
         var end = text.LastIndexOf('=');

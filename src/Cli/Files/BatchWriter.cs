@@ -27,7 +27,7 @@ internal sealed class BatchWriter(
 
     private static readonly TimeSpan ShortestTimeToLive = TimeSpan.FromSeconds(1);
 
-    /// <summary>An imported expiry has moved by the time of its request, and by the error of the user's clock.</summary>
+    /// <summary>An imported expiry has moved by its request's time, and by the error of the user's clock.</summary>
     private static readonly TimeSpan ExpiryTolerance = TimeSpan.FromMinutes(5);
 
     private readonly Keyspace<Blob> _strong = client.Keyspace(keyspace);
@@ -106,7 +106,7 @@ internal sealed class BatchWriter(
         }
     }
 
-    /// <summary>A write of somebody else after the read is concurrent, so the keyspace's policy merges the two.</summary>
+    /// <summary>Another write after the read is concurrent, so the keyspace's policy merges the two.</summary>
     private async ValueTask WriteEventualAsync(NumberedRow numbered, CancellationToken token)
     {
         var row = numbered.Row;

@@ -246,7 +246,8 @@ internal sealed class ImportVerb : KeyspaceVerb
             cancellationToken.ThrowIfCancellationRequested();
             if (line == repeated.ReplacedLine)
                 return $"line {repeated.FirstLine} repeats the key '{Shown.Cut(Shown.Key(row.Key.Bytes))}' "
-                    + $"of line {line}, so that later rows would replace {Shown.Count(repeated.Rows, "row")} of the file."
+                    + $"of line {line}, "
+                    + $"so that later rows would replace {Shown.Count(repeated.Rows, "row")} of the file."
                     + (file.IsOwnTable ? " To keep all, add another --key-from, or --number-rows." : "");
         }
 

@@ -40,7 +40,8 @@ internal static class OmittedRegions
                     Failure.NotApplied(
                         ErrorCode.InvalidRequest,
                         $"{(prefix.Length == 0 ? "regions" : $"the rule for '{prefix}'")} has no "
-                            + $"{member.ToString().ToLowerInvariant()}, so keyspace '{existing.Name}' would lose {first}. "
+                            + $"{member.ToString().ToLowerInvariant()}, "
+                            + $"so keyspace '{existing.Name}' would lose {first}. "
                             + $"Repeat what shall stay, or give {removal}"
                     )
                 );

@@ -248,7 +248,7 @@ internal sealed record RestorePlan(
             ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor,
             RestoredTo = at,
 
-            // Clients take the first generation for a keyspace that nobody has moved. This one may have been, or is now.
+            // Clients take the first generation for a keyspace that nobody has moved, and this one may have been moved.
             Generation = saved.Generation + 1,
         };
         if (
