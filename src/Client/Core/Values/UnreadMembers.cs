@@ -4,42 +4,84 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Client.Core.Queries;
 
 namespace GrainDb.Client.Core.Values;
 
 /// <summary>
-/// Finds members that a user's <see cref="JsonTypeInfo"/> writes and does not read. Such a member comes back with its
+/// Finds members that would not come back through a user's <see cref="JsonTypeInfo"/>. Such a member is read with its
 /// initial value, and the next update stores that. A property that is computed from others loses nothing.
 /// </summary>
 internal sealed class UnreadMembers
 {
     private static readonly ConditionalWeakTable<JsonTypeInfo, UnreadMembers> Known = [];
 
+    private readonly JsonTypeInfo _type;
+
     /// <summary>
-    /// Properties that show a field and have no setter, by their stored names. A constructor may give them the same
-    /// value again, so only a trial can tell.
+    /// Read-only fields, and properties without a setter that show a field, by their stored names. A constructor may
+    /// give them the same value again, so only a trial can tell.
     /// </summary>
-    private readonly Dictionary<string, PropertyInfo> _withoutSetter = [];
+    private readonly Dictionary<string, MemberInfo> _withoutSetter = [];
 
-    private PropertyInfo? _withHiddenSetter;
+    /// <summary>Why no value of the type is written; null if it is.</summary>
+    private string? _refusal;
 
-    private UnreadMembers(JsonTypeInfo type) => Visit(type, seen: []);
-
-    /// <exception cref="NotSupportedException">A member would not come back, at any depth.</exception>
-    public static void Refuse(byte[] json, JsonTypeInfo type)
+    private UnreadMembers(JsonTypeInfo type)
     {
-        var unread = Known.GetValue(type, each => new(each));
-        if (unread._withHiddenSetter is { } hidden)
-            throw Refusal(hidden, "its setter is not public");
-        if (unread._withoutSetter.Count > 0 && unread.FindChanged(json, type) is { } changed)
-            throw Refusal(changed, "it has no setter");
+        _type = type;
+        Visit(type, seen: []);
     }
 
-    private static NotSupportedException Refusal(PropertyInfo property, string reason) =>
-        new(
-            $"A read would not set {ValueJson.NameOf(property.DeclaringType!)}.{property.Name}, because {reason}. "
-                + "Give it a public setter, an init accessor or a parameter of the constructor, or mark it [JsonIgnore]."
-        );
+    /// <summary>Whether a value can have an object of a subclass that <see cref="LosesSubclasses"/>.</summary>
+    public bool MayLoseSubclass { get; private set; }
+
+    /// <param name="type">It has been used, so that it no longer changes.</param>
+    public static UnreadMembers Of(JsonTypeInfo type) => Known.GetValue(type, each => new(each));
+
+    /// <summary>Whether an object of a class below this one would be stored as this one, without an error.</summary>
+    public static bool LosesSubclasses(JsonTypeInfo type) =>
+        type is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null, Type.IsSealed: false }
+        && !Expressions.IsOfFramework(type.Type);
+
+    /// <exception cref="NotSupportedException">A member of this value would not come back, at any depth.</exception>
+    public void Refuse(byte[] json)
+    {
+        if (_refusal is not null)
+            throw new NotSupportedException(_refusal);
+        if (_withoutSetter.Count > 0 && FindChanged(json, _type) is { } changed)
+            throw new NotSupportedException(NotSet(changed, "it has no setter"));
+    }
+
+    private static string NameOf(MemberInfo member) => $"{ValueJson.NameOf(member.DeclaringType!)}.{member.Name}";
+
+    private static string NotSet(MemberInfo member, string reason) =>
+        $"A read would not set {NameOf(member)}, because {reason}. "
+        + "Give it a public setter, an init accessor or a parameter of the constructor, or mark it [JsonIgnore].";
+
+    /// <summary>Most classes are not sealed and have no subclass. Their values need no search.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "No value has a class that was trimmed.")]
+    private static bool HasSubclass(Type declared) =>
+        declared.IsAbstract
+        || declared.IsGenericType
+        || ValueShape.Try(declared.Assembly.GetTypes)?.Any(each => each.BaseType == declared) != false;
+
+    /// <summary>Those of a tuple are left to <see cref="UnwrittenParts"/>.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A trimmed field is merely not found.")]
+    private static FieldInfo? FindUnwrittenField(JsonTypeInfo type) =>
+        type.Kind != JsonTypeInfoKind.Object || type.Type.IsAssignableTo(typeof(ITuple))
+            ? null
+            : Array.Find(type.Type.GetFields(BindingFlags.Public | BindingFlags.Instance), field =>
+                !field.IsDefined(typeof(JsonIgnoreAttribute))
+                && !field.FieldType.IsAssignableTo(typeof(Delegate))
+                && !type.Properties.Any(member =>
+                    member.Get is not null
+                    && field.Name.Equals(
+                        (member.AttributeProvider as MemberInfo)?.Name ?? member.Name,
+                        StringComparison.OrdinalIgnoreCase
+                    )
+                )
+            );
 
     /// <summary>A native program has no code to look at, and knows only its automatic properties.</summary>
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "A getter keeps the field that it reads.")]
@@ -52,6 +94,12 @@ internal sealed class UnreadMembers
     {
         if (type.Kind == JsonTypeInfoKind.None || !seen.Add(type.Type))
             return;
+        MayLoseSubclass |= LosesSubclasses(type) && HasSubclass(type.Type);
+        if (FindUnwrittenField(type) is { } field)
+            _refusal ??=
+                $"The field {NameOf(field)} would not be stored. Mark it [JsonInclude] or [JsonIgnore], or set "
+                + "IncludeFields = true in JsonSourceGenerationOptions or JsonSerializerOptions.";
+
         List<Type?> parts =
         [
             type.ElementType,
@@ -75,17 +123,17 @@ internal sealed class UnreadMembers
     private void NoteUnread(JsonPropertyInfo member)
     {
         if (
-            member.AttributeProvider is not PropertyInfo property
-            || property.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition == JsonIgnoreCondition.WhenReading
+            member.AttributeProvider is not MemberInfo declared
+            || declared.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition == JsonIgnoreCondition.WhenReading
         )
             return;
-        if (property.SetMethod is { IsPublic: false })
-            _withHiddenSetter ??= property;
-        else if (ShowsField(property))
-            _withoutSetter.TryAdd(member.Name, property);
+        if (declared is PropertyInfo { SetMethod.IsPublic: false })
+            _refusal ??= NotSet(declared, "its setter is not public");
+        else if (declared is not PropertyInfo property || ShowsField(property))
+            _withoutSetter.TryAdd(member.Name, declared);
     }
 
-    private PropertyInfo? FindChanged(byte[] json, JsonTypeInfo type)
+    private MemberInfo? FindChanged(byte[] json, JsonTypeInfo type)
     {
         byte[] again;
         try
@@ -104,7 +152,7 @@ internal sealed class UnreadMembers
     }
 
     /// <summary>Other differences do not count, because a computed property can depend on the time.</summary>
-    private PropertyInfo? FindChanged(JsonElement written, JsonElement read)
+    private MemberInfo? FindChanged(JsonElement written, JsonElement read)
     {
         if (written.ValueKind == JsonValueKind.Array && read.ValueKind == JsonValueKind.Array)
             return written
@@ -119,10 +167,10 @@ internal sealed class UnreadMembers
         {
             var other = others[member.Name].FirstOrDefault();
             if (
-                _withoutSetter.TryGetValue(member.Name, out var property)
+                _withoutSetter.TryGetValue(member.Name, out var declared)
                 && (other.ValueKind == JsonValueKind.Undefined || !JsonElement.DeepEquals(member.Value, other))
             )
-                return property;
+                return declared;
             if (FindChanged(member.Value, other) is { } changed)
                 return changed;
         }

@@ -31,9 +31,10 @@ internal static class ValueJson
             return json;
         }
 
-        UnreadMembers.Refuse(json, type);
-        if (json.AsSpan().IndexOf("{}"u8) >= 0)
-            EmptyTuples.Refuse(value, type);
+        var unread = UnreadMembers.Of(type);
+        unread.Refuse(json);
+        if (unread.MayLoseSubclass || json.AsSpan().IndexOf("{}"u8) >= 0)
+            UnwrittenParts.Refuse(value, type);
         return json;
     }
 

@@ -4,7 +4,7 @@ using GrainDb.Client;
 
 namespace GrainDb.Paths.Tests.Values;
 
-/// <summary>With a <see cref="JsonTypeInfo"/>, a put refuses a member that a read would not set.</summary>
+/// <summary>With a <see cref="JsonTypeInfo"/>, a put refuses a member that would not come back.</summary>
 [Collection(nameof(Databases))]
 public sealed partial class UnreadMemberTests(Databases databases)
 {
@@ -27,6 +27,17 @@ public sealed partial class UnreadMemberTests(Databases databases)
 
         await RefusesAsync(new Member { Roles = { "admin" } }, UnreadJson.Default.Member, "Member.Roles");
         await RefusesAsync([counted], UnreadJson.Default.MemberArray, "Member.Visits");
+    }
+
+    [Fact]
+    public async Task A_public_field_and_a_subclass_that_would_not_be_stored_are_refused()
+    {
+        await RefusesAsync(new Point { X = 1 }, UnreadJson.Default.Point, "Point.X");
+        await RefusesAsync([new Dog("Rex", Age: 3)], UnreadJson.Default.AnimalArray, "Dog would be stored as Animal");
+
+        await databases
+            .Client.Keyspace("default", UnreadJson.Default.AnimalArray)
+            .PutAsync(_key, [new("Tom")], null, Ending);
     }
 
     [Fact]
@@ -63,6 +74,15 @@ public sealed partial class UnreadMemberTests(Databases databases)
 
     internal sealed record Bank(Dictionary<string, Account[]> Branches);
 
+    internal record Animal(string Name);
+
+    internal sealed record Dog(string Name, int Age) : Animal(Name);
+
+    internal sealed class Point
+    {
+        public int X;
+    }
+
     internal sealed class Member
     {
         private int _visits;
@@ -76,6 +96,9 @@ public sealed partial class UnreadMemberTests(Databases databases)
 
     internal sealed class Order(int amount)
     {
+        [JsonInclude]
+        public int Included = 1;
+
         private static int _reads;
 
         public int Amount { get; private set; } = amount;
@@ -98,6 +121,8 @@ public sealed partial class UnreadMemberTests(Databases databases)
         public List<string> Lines { get; } = [];
     }
 
+    [JsonSerializable(typeof(Animal[]))]
+    [JsonSerializable(typeof(Point))]
     [JsonSerializable(typeof(Bank))]
     [JsonSerializable(typeof(Member[]))]
     [JsonSerializable(typeof(Order))]

@@ -6,12 +6,12 @@ using System.Text.Json.Serialization.Metadata;
 namespace GrainDb.Client.Core.Values;
 
 /// <summary>
-/// Finds tuples that a user's <see cref="JsonTypeInfo"/> stores as <c>{}</c>, because their items are fields. It uses
-/// no reflection.
+/// Finds the parts of a value that a user's <see cref="JsonTypeInfo"/> does not write: a tuple becomes <c>{}</c>,
+/// because its items are fields, and an object of an unlisted subclass is stored as the declared class.
 /// </summary>
-internal static class EmptyTuples
+internal static class UnwrittenParts
 {
-    /// <exception cref="NotSupportedException">The value has such a tuple, at any depth.</exception>
+    /// <exception cref="NotSupportedException">The value has such a part, at any depth.</exception>
     public static void Refuse(object? value, JsonTypeInfo type) =>
         Visit(value, type.Type, type.Options, type, new(ReferenceEqualityComparer.Instance));
 
@@ -35,6 +35,16 @@ internal static class EmptyTuples
 
         if (type.Kind == JsonTypeInfoKind.Object)
         {
+            if (
+                UnreadMembers.LosesSubclasses(type)
+                && value.GetType() is var own
+                && own != type.Type
+                && !own.Assembly.IsDynamic
+            )
+                throw new NotSupportedException(
+                    $"{ValueJson.NameOf(own)} would be stored as {ValueJson.NameOf(type.Type)}. "
+                        + "List it there with [JsonDerivedType]."
+                );
             foreach (var member in type.Properties.Where(member => member.CustomConverter is null))
             {
                 var content = member.Get?.Invoke(value);
