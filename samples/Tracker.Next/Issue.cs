@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace GrainDb.Tracker;
@@ -14,8 +13,4 @@ public sealed record Issue(
     public string? Assignee { get; init; }
     public DateOnly? Due { get; init; }
     public IReadOnlyList<string> Labels { get; init; } = [];
-
-    /// <summary>The members of other releases, which an update would erase otherwise.</summary>
-    [JsonExtensionData]
-    public Dictionary<string, JsonElement>? Rest { get; init; }
 }

@@ -1,6 +1,5 @@
 extern alias next;
 
-using GrainDb.Client;
 using GrainDb.Testing;
 using Microsoft.AspNetCore.Mvc.Testing;
 using Xunit;
@@ -50,7 +49,6 @@ public sealed class ReleaseTests : IAsyncLifetime
         {
             Assert.Equal(["before", "during"], issue.Labels);
             Assert.Equal($"For {issue.Assignee}", issue.Summary);
-            Assert.Null(issue.Rest);
         });
         Assert.Equal(issues.Issues.Select(issue => issue.Summary), seenByOld!.Issues.Select(issue => issue.Title));
 
@@ -60,19 +58,6 @@ public sealed class ReleaseTests : IAsyncLifetime
             await LabelAsync(id, "before");
             await Task.WhenAll(CloseAsync(id), LabelAsync(id, "during"));
         }
-    }
-
-    [Fact]
-    public async Task A_release_without_extension_data_erases_the_labels()
-    {
-        var id = await CreateAsync(_old, "ada");
-        await LabelAsync(id, "bug");
-        using var db = new GrainDbClient(Nodes);
-
-        await db.Keyspace<IssueWithoutRest>("tracker")
-            .UpdateAsync($"issues/{id:D10}", found => found!.Value with { Status = Status.Closed }, null, Token);
-
-        Assert.Empty((await _next.GetFromJsonAsync<NextIssue>($"/issues/{id}", Token))!.Labels);
     }
 
     private static async Task<long> CreateAsync(HttpClient release, string assignee)
@@ -97,12 +82,4 @@ public sealed class ReleaseTests : IAsyncLifetime
     private HttpClient Start<T>(WebApplicationFactory<T> program)
         where T : class =>
         program.WithWebHostBuilder(host => host.UseSetting("ConnectionStrings:graindb", Nodes)).CreateClient();
-
-    public sealed record IssueWithoutRest(
-        long Id,
-        string Title,
-        Status Status,
-        Priority Priority,
-        DateTimeOffset Created
-    );
 }

@@ -1,21 +1,12 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Client;
 
 namespace GrainDb.Tracker;
 
 /// <summary>A user who was stored before the tracker had passwords has no hash.</summary>
-public sealed record User(string Name, string Email, string? PasswordHash)
-{
-    [JsonExtensionData]
-    public Dictionary<string, JsonElement>? Rest { get; init; }
-}
+public sealed record User(string Name, string Email, string? PasswordHash);
 
-public sealed record Comment(Key Author, string Text, DateTimeOffset Written)
-{
-    [JsonExtensionData]
-    public Dictionary<string, JsonElement>? Rest { get; init; }
-}
+public sealed record Comment(Key Author, string Text, DateTimeOffset Written);
 
 [JsonConverter(typeof(JsonStringEnumConverter<Status>))]
 public enum Status

@@ -87,9 +87,9 @@ public sealed class EventualKeyspace<T>
     }
 
     /// <summary>
-    /// Reads a key, and replaces what it has. A write of somebody else at the same time is not lost: the next update
-    /// gets both values. The new value keeps the expiry; of several values, the latest. It also keeps the stored members
-    /// that <typeparamref name="T"/> lacks.
+    /// Reads a key, and replaces what it has. In a keyspace of siblings, a write of somebody else at the same time is
+    /// not lost: the next update gets both values. The new value keeps the stored members that <typeparamref name="T"/>
+    /// lacks, and the expiry; of several values, the latest.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="merge">Makes the new value of those that are there: none, one or several.</param>
