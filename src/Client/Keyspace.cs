@@ -398,11 +398,12 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     {
         var written = Format.Write(key, value); // at once, because the caller can change the value during the read
         StoredRow? row = null;
-        if (Format.Contract is { CanHaveMembers: true } || !KeyLifetime.IsChosen(ttl, LeaseId))
+        var canLose = Format.Contract is { CanHaveMembers: true } || !KeyLifetime.IsChosen(ttl, LeaseId);
+        if (canLose && version.All(char.IsAsciiHexDigit))
             (row, _) = await Backend.Keys.GetAsync(AtLeader, key, asOf: null, cancellationToken);
 
-        // The put of another version is sent too, because the database tells a stale version from a malformed one.
-        if (row?.Version != version)
+        // The put of another version is sent too, because its answer tells a stale version from a malformed one.
+        if (!version.Equals(row?.Version, StringComparison.OrdinalIgnoreCase))
             row = null;
         var reply = await StoreAsync(
             key,
