@@ -339,6 +339,15 @@ internal static class ErrorTable
             "An earlier request with this Idempotency-Key took effect, and its answer was dropped for lack of room. "
                 + "Do not send it again with a new key. The detail has its commit timestamp, at which you can read."
         ),
+        new(
+            ErrorCode.LevelNotReached,
+            "level_not_reached",
+            504,
+            Outcome.Applied,
+            "The write has taken effect, on too few replicas",
+            "A majority has the write, but not all the replicas that its level all or regions=n names. They catch up "
+                + "by themselves. To wait for that, repeat the request with the same Idempotency-Key."
+        ),
         NotApplied(
             ErrorCode.NotAnInteger,
             "not_an_integer",

@@ -238,13 +238,14 @@ internal static class KeyRoutes
             .WithWriteConditions()
             .WithIdempotency()
             .WithFinalRefusals()
+            .WithErrors(ErrorCode.LevelNotReached)
             .WithQuery(Consistency.Parameter, "The same as GrainDb-Consistency.")
             .WithHeader(
                 Consistency.Header,
                 "quorum (default): wait until the write is durable on a majority of the replicas. "
                     + "all: wait for all voters. regions=n: wait until n regions, the home included, "
-                    + "have it on a voter or a reader. At the time limit the write succeeds all the same, "
-                    + "and GrainDb-Replicas says which replicas have it. "
+                    + "have it on a voter or a reader. If they have not confirmed it at the time limit, the "
+                    + "answer is level_not_reached, although the write has taken effect. "
                     + EventualDocs.WriteLevels
             )
             .WithHeader(KeyRequest.ContextHeader, EventualDocs.ContextText)

@@ -200,4 +200,9 @@ public enum ErrorCode
     /// 0.6.0 never get this code, because they pass no such time on.
     /// </summary>
     UntimelyAttempt,
+
+    /// <summary>
+    /// A write is committed, but fewer replicas have confirmed it than its level names. Never sent to another node.
+    /// </summary>
+    LevelNotReached,
 }

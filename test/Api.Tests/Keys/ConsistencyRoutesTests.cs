@@ -220,7 +220,7 @@ public sealed class ConsistencyRoutesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_write_names_what_each_replica_said_and_succeeds_without_the_slow_one()
+    public async Task A_write_names_what_each_replica_said()
     {
         Assert.False((await SendAsync(HttpMethod.Put, "/v1/kv/default/a")).Headers.Contains(KeyHeaders.Replicas));
         _server.Store.Votes = Votes;

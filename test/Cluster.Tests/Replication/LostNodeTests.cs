@@ -1,5 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
@@ -28,6 +30,26 @@ public sealed class LostNodeTests : IAsyncLifetime
             buriesFast: true,
             (_, services) => services.AddPatientLeaders()
         );
+
+    [Fact, OnlyInCi]
+    public async Task A_write_for_all_fails_as_applied_while_a_replica_is_down()
+    {
+        var range = await WatchedRange.FindAsync(_cluster, "default");
+        _cluster.Crash(range.Order[2]);
+
+        var written = await _cluster
+            .Keys(range.Order[0])
+            .WriteAsync(
+                range.Keyspace,
+                new KeyWrite("all"u8.ToArray(), WriteKind.Put, "v"u8.ToArray(), "text/plain", default, null),
+                new WriteOptions(WriteLevel.All, null),
+                TimeSpan.FromSeconds(3),
+                TestContext.Current.CancellationToken
+            );
+
+        Assert.Equal((ErrorCode.LevelNotReached, Outcome.Applied), (written.Failure?.Code, written.Failure?.Outcome));
+        Assert.True((await _cluster.GetAsync(range.Order[0], range.Keyspace, "all")).Found);
+    }
 
     [LongFact]
     public async Task A_killed_leader_takes_nothing_acknowledged_along_and_leads_again_when_it_is_back()

@@ -98,6 +98,8 @@ internal sealed class KeyValueStore(
         // A scan that begins here afterwards must begin above this commit. One from a clock that is too far ahead is
         // not followed: ClockWatch handles wrong clocks.
         context.Clock.TryReceive(result.Version);
+        if (options.Level != WriteLevel.Quorum && result.Failure is null)
+            result = WriteLevels.Require(options, result, catalog.Current!.RegionOf);
         return fence.Confirm(result);
 
         ValueTask<WriteResult> AttemptAsync(CatalogSnapshot snapshot, WriteAttempts sent)
