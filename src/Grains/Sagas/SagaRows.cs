@@ -28,18 +28,21 @@ internal sealed class SagaRows(CatalogCache catalog, RangeRouter router, TimePro
     /// the write fails like a false condition, because the rows that it continues may be lost. If an earlier attempt
     /// got no answer, its outcome stays unknown: the successor may have it.
     /// </param>
-    public ValueTask<WriteResult> WriteAsync(
+    public async ValueTask<WriteResult> WriteAsync(
         string keyspace,
         KeyWrite[] writes,
         IdempotencyStamp? stamp,
         bool mayRepeatStamp,
         TimeSpan timeout,
         Timestamp? failedOverAt = null
-    ) =>
-        timeout <= TimeSpan.Zero
-            ? new(WriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the request's time is up")))
-        : FirstCopies.CheckWrite(catalog.Current) is { } waiting ? new(WriteResult.Failed(waiting))
-        : router.WriteAsync(
+    )
+    {
+        if (timeout <= TimeSpan.Zero)
+            return WriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the request's time is up"));
+        var fence = new WriteFence(catalog);
+        if (fence.Refusal is { } refused)
+            return WriteResult.Failed(refused);
+        var written = await router.WriteAsync(
             new WriteAttempts(
                 stamp is null || mayRepeatStamp ? catalog.NewWriteId() : WriteId.None,
                 HasKey: stamp is not null && mayRepeatStamp
@@ -59,6 +62,8 @@ internal sealed class SagaRows(CatalogCache catalog, RangeRouter router, TimePro
             new TimeBudget(time, timeout),
             CancellationToken.None
         );
+        return fence.Confirm(written);
+    }
 
     /// <summary>Reports a system keyspace that does not exist yet as unavailable, not as missing.</summary>
     public static Failure ToUnavailable(Failure failure, string keyspace = SystemKeyspaces.Sagas) =>

@@ -1,6 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
+using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -73,6 +74,11 @@ public sealed class WriteFenceTests : IAsyncLifetime
                 Assert.All([await PutAsync("default"), await PutAsync("cache"), whole.Failure], failure =>
                     Assert.Equal(ErrorCode.Unavailable, failure?.Code)
                 );
+                var row = SagaRows.Put("row"u8.ToArray(), "{}"u8.ToArray(), ConditionKind.None);
+                var ofSaga = await Cluster
+                    .Service<SagaRows>(0)
+                    .WriteAsync(SystemKeyspaces.Sagas, [row], null, mayRepeatStamp: false, GrainDbCluster.Timeout);
+                Assert.Contains("a restore is replacing", ofSaga.Failure?.Detail, StringComparison.Ordinal);
                 var begun = (
                     await transactions.BeginAsync(
                         new(null, ReadOnly: false, default, TransactionLimits.DefaultDuration),
