@@ -86,6 +86,7 @@ cat >"$scratch/image/config.json" <<JSON
     "Entrypoint": ["graindb"],
     "Cmd": ["--http", "http://0.0.0.0:8080"],
     "WorkingDir": "/var/lib/graindb",
+    "Volumes": {"/var/lib/graindb": {}},
     "ExposedPorts": {"8080/tcp": {}}
   },
   "rootfs": {"type": "layers", "diff_ids": ["sha256:$(digest base.tar)", "sha256:$(digest program.tar)"]},
