@@ -42,6 +42,40 @@ public sealed class QueryTests
         );
     }
 
+    [Fact, OnlyInCi]
+    public void Lenient_queries_find_other_spellings_beside_strict_ones() =>
+        Progress.Exceeds(Some * 5, RunLenient(Some).Sum(run => run.RowsByLenientEntries), "rows by lenient entries");
+
+    [LongTheory]
+    [InlineData(nameof(IndexFaults.BuildsStrict))]
+    [InlineData(nameof(IndexFaults.BuildsNarrow))]
+    public void Indexes_of_earlier_releases_get_lenient_entries_and_serve_meanwhile(string release)
+    {
+        using var made = DeliberateErrors.Make(typeof(IndexFaults), release);
+
+        var runs = RunLenient(20);
+
+        Progress.Exceeds(100, runs.Sum(run => run.RowsByLenientEntries), "rows by lenient entries");
+        Progress.Exceeds(2, runs.Sum(run => run.AnswersBeforeWidening), "answers before the end of a widening");
+    }
+
+    [LongTheory]
+    [InlineData(nameof(IndexFaults.StepIgnoresWidening), 4, "has other entries")]
+    [InlineData(nameof(IndexFaults.LenientTooEarly), 45, "has other entries than the model")]
+    public void An_error_of_the_widening_is_noticed(string error, int seed, string property)
+    {
+        using var made = DeliberateErrors.Make(typeof(IndexFaults), error);
+
+        SeedSearch.Notices(
+            error,
+            seed,
+            each =>
+                QueryRun.One(each, Trace.None, isLenient: true).Violation?.Contains(property, StringComparison.Ordinal)
+                == true,
+            maxSeeds: 150
+        );
+    }
+
     [LongTheory]
     [InlineData(nameof(IndexFaults.NoDoing), 2, "has other entries")]
     [InlineData(nameof(IndexFaults.NoRowCheck), 1, "has other entries")]
@@ -68,5 +102,19 @@ public sealed class QueryTests
         using var made = DeliberateErrors.Make(typeof(EmptyIntervalFaults), error);
 
         SeedSearch.Notices(error, seed, each => QueryRun.One(each, Trace.None).Violation is not null, maxSeeds: 40);
+    }
+
+    private static List<QueryRunResult> RunLenient(int seeds)
+    {
+        var runs = Enumerable
+            .Range(Effort.FirstSeed, seeds)
+            .Select(seed => QueryRun.One(seed, Trace.None, isLenient: true))
+            .ToList();
+        Assert.Empty(
+            runs.Index()
+                .Where(run => run.Item.Violation is not null)
+                .Select(run => $"seed {Effort.FirstSeed + run.Index}: {run.Item.Violation}")
+        );
+        return runs;
     }
 }

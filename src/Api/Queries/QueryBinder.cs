@@ -29,6 +29,7 @@ internal static class QueryBinder
             Limit = body.Limit ?? KeyLimits.DefaultScanLimit,
             KeysOnly = body.KeysOnly == true,
             CountOnly = body.Count == true || (body.GroupBy ?? body.Sum) is not null,
+            IsTyped = body.Typed == true,
             AsOf = AsOf.Parse(body.AsOf, time),
             MayUse = index => IsWithinScopes(caller, keyspace, index),
         };

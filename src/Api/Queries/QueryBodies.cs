@@ -48,6 +48,9 @@ internal sealed record QueryBody
 
     [Description("Read the past, without an index: a timestamp (16 hex digits) or an RFC 3339 time.")]
     public string? AsOf { get; init; }
+
+    [Description("For client libraries: also read what a deserializer takes, such as JSON of another media type.")]
+    public bool? Typed { get; init; }
 }
 
 /// <summary>The definition of an index.</summary>

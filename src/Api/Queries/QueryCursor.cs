@@ -8,6 +8,7 @@ using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
+using GrainDb.Shared;
 
 namespace GrainDb.Api.Queries;
 
@@ -16,11 +17,12 @@ namespace GrainDb.Api.Queries;
 /// <code>
 /// offset  bytes  field
 ///      0      1  kind: 0x51, and a bit for each flag of the position
-///      1      8  hash of the query without its limit, its bounds and its defaults
+///      1      8  hash of the query without its limit, its bounds, its defaults and its types
 ///      9      8  read timestamp
 ///     17      8  snapshot of the entries; zero for a scan
 ///     25     16  id of the index; zero for a scan
-///     41      n  resume key
+///     41      2  only if it is lenient: the marks of its entries
+///  41, 43     n  resume key
 /// </code>
 /// </summary>
 internal static class QueryCursor
@@ -28,7 +30,8 @@ internal static class QueryCursor
     private const byte Kind = 0x51,
         After040 = 2,
         Sorted = 4,
-        Narrow = 8;
+        Narrow = 8,
+        Lenient = 0x20;
     private const int HeaderLength = 41;
     private const int MaxResumeKey = 2 * KeyLimits.MaxKeyBytes;
 
@@ -50,18 +53,21 @@ internal static class QueryCursor
             return null;
         Span<byte> header = stackalloc byte[HeaderLength];
         header[0] = (byte)(Kind | After040 | (position.IsSorted ? Sorted : 0));
+        byte[] marks = position.LenientMarks is { } bits ? [(byte)(bits >> 8), (byte)bits] : [];
+        header[0] |= marks is [] ? default : Lenient;
         Hash(query).CopyTo(header[1..]);
         BinaryPrimitives.WriteUInt64BigEndian(header[9..], position.ReadTimestamp.Value);
         BinaryPrimitives.WriteUInt64BigEndian(header[17..], position.EntriesAt.Value);
         position.Index.ToByteArray(bigEndian: true).CopyTo(header[25..]);
-        return OpaqueText.Format([.. header, .. position.ResumeKey]);
+        return OpaqueText.Format([.. header, .. marks, .. position.ResumeKey]);
     }
 
     public static QueryPosition Parse(string text, QueryRequest query)
     {
         if (
             !OpaqueText.TryParse(text, HeaderLength, HeaderLength + MaxResumeKey, out var body)
-            || (body[0] & ~(After040 | Sorted | Narrow)) != Kind
+            || (body[0] & ~(After040 | Sorted | Narrow | Lenient)) != Kind
+            || body.Length < LengthOfHeader(body[0])
         )
             throw ScanCursor.Malformed();
         if ((body[0] & (After040 | Narrow)) != After040)
@@ -73,14 +79,17 @@ internal static class QueryCursor
             );
         return new(
             new(BinaryPrimitives.ReadUInt64BigEndian(body[9..])),
-            body[HeaderLength..].ToArray(),
+            body[LengthOfHeader(body[0])..].ToArray(),
             new(body[25..HeaderLength], bigEndian: true),
             new(BinaryPrimitives.ReadUInt64BigEndian(body[17..]))
         )
         {
             IsSorted = (body[0] & Sorted) != 0,
+            LenientMarks = (body[0] & Lenient) == 0 ? null : BinaryPrimitives.ReadUInt16BigEndian(body[HeaderLength..]),
         };
     }
+
+    private static int LengthOfHeader(byte kind) => HeaderLength + ((kind & Lenient) == 0 ? 0 : sizeof(ushort));
 
     private static byte[] Hash(QueryRequest query)
     {
@@ -89,7 +98,7 @@ internal static class QueryCursor
         byte[]?[] parts = [query.Where, query.OrderBy, query.GroupBy, query.Sum];
         foreach (var json in parts.Take((query.GroupBy ?? query.Sum) is null ? 2 : parts.Length))
         {
-            using var document = json is null ? null : JsonDocument.Parse(json);
+            using var document = json is null ? null : JsonDocument.Parse(StrictQuery.Of(json));
             Append(text, document?.RootElement ?? default);
         }
 

@@ -29,7 +29,15 @@ internal sealed record QueryRead(
         IReadOnlyList<JsonElement>? Defaults,
     [property: Description("For each step but [*]: up to 8 stored scalars that count as missing.")]
         IReadOnlyList<IReadOnlyList<JsonElement>>? Unset
-);
+)
+{
+    [Description("With typed: a string in another spelling of this type counts as that value.")]
+    [ClosedSet("number looseNumber guid time clock boolean")]
+    public string? Type { get; init; }
+
+    [Description("With typed: the quoted GUIDs of the path ignore case.")]
+    public bool? GuidKeys { get; init; }
+}
 
 /// <summary>A field without [*], and a direction. Ties follow the key.</summary>
 [OmitsNulls]

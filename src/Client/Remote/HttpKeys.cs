@@ -4,6 +4,7 @@ using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Queries;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
+using GrainDb.Shared;
 
 namespace GrainDb.Client.Remote;
 
@@ -99,10 +100,23 @@ internal sealed class HttpKeys(Transport transport) : IKeyBackend
         CancellationToken cancellationToken
     )
     {
-        var call = QueryCall(view, query, prefix).Exact(view.KeepsBytes).AcceptingRows();
-        var answer = await transport.SendAsync(call, cancellationToken);
-        var page = answer.Read(WireJson.Default.QueryPage);
-        return page.With<StoredRow>([.. answer.ReadRows(page.Items, view.KeepsBytes)]);
+        try
+        {
+            return await AskAsync(query);
+        }
+        catch (GrainDbException refusal) when (refusal.Code == "invalid_request" && StrictQuery.IsTyped(query))
+        {
+            // A node of 0.7.0 refuses the types of members. A query that is wrong otherwise is refused again.
+            return await AskAsync(StrictQuery.Of(query));
+        }
+
+        async Task<FoundPage<StoredRow>> AskAsync(byte[] body)
+        {
+            var call = QueryCall(view, body, prefix).Exact(view.KeepsBytes).AcceptingRows();
+            var answer = await transport.SendAsync(call, cancellationToken);
+            var page = answer.Read(WireJson.Default.QueryPage);
+            return page.With<StoredRow>([.. answer.ReadRows(page.Items, view.KeepsBytes)]);
+        }
     }
 
     public async Task<(IEnumerable<HistoricVersion<Blob>> Versions, string? Cursor)> HistoryAsync(

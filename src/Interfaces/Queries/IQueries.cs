@@ -37,6 +37,9 @@ internal sealed record QueryRequest(string Keyspace)
     /// <summary>Whether it wants no rows. Always so with groups or a sum.</summary>
     public bool CountOnly { get; init; }
 
+    /// <summary>Whether a class reads the values, so that the query should find what those reads give.</summary>
+    public bool IsTyped { get; init; }
+
     /// <summary>Zero for the present.</summary>
     public Timestamp AsOf { get; init; }
 
@@ -58,6 +61,9 @@ internal sealed record QueryPosition(Timestamp ReadTimestamp, byte[] ResumeKey, 
 {
     /// <summary>Whether each page sorts the matches, because no index has their order.</summary>
     public bool IsSorted { get; init; }
+
+    /// <inheritdoc cref="QueryResult.LenientMarks"/>
+    public int? LenientMarks { get; init; }
 }
 
 /// <summary>A page of a query.</summary>
@@ -68,6 +74,20 @@ internal sealed record QueryResult(ScanResult Page, QueryPosition? Next, string?
 {
     /// <summary>With groups or a sum. A sum without groups has at most one, whose value is null.</summary>
     public IReadOnlyList<QueryGroup> Groups { get; init; } = [];
+
+    /// <summary>
+    /// Null unless the values were read leniently. Then <see cref="IndexProgress.LenientMarks"/>, or zero for a scan.
+    /// </summary>
+    public int? LenientMarks { get; init; }
+
+    /// <inheritdoc cref="QueryPosition" path="/param[@name='EntriesAt']"/>
+    public Timestamp EntriesAt { get; init; }
+
+    /// <summary>The bytes of a position before the fields of the order.</summary>
+    public int HeadLength { get; init; }
+
+    /// <summary>Whether the position of a row may have only the beginning of a text.</summary>
+    public bool MayHaveCutTexts { get; init; }
 
     /// <summary>The index of the order, if the page began with it and then took a shorter way.</summary>
     public string? LeftIndex { get; init; }

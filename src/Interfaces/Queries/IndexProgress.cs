@@ -45,6 +45,14 @@ public sealed record IndexProgress : IFailable<IndexProgress>
     [Id(7)]
     public long PassedKeys { get; init; }
 
+    /// <summary>Whether all keys also have their entries for lenient queries, which 0.7.0 did not write.</summary>
+    [Id(8)]
+    public bool IsLenient { get; init; }
+
+    /// <summary>A bit for each mark that a lenient entry has ever had. Queries scan no others.</summary>
+    [Id(9)]
+    public int LenientMarks { get; init; }
+
     /// <summary>A failed request.</summary>
     public static IndexProgress Failed(Failure failure) => new() { Failure = failure };
 

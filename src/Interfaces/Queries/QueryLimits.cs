@@ -23,6 +23,9 @@ internal static class QueryLimits
     /// <summary>Each page of an order that no index has passes all its matches.</summary>
     public const int MaxSortedMatches = 100_000;
 
+    /// <summary>The rows beyond its own that a page reads to sort texts that begin alike.</summary>
+    public const int MaxTiedBytes = 64 << 20;
+
     /// <summary>The names in the <c>ranks</c> of one field. C# gives up to three for a value of an enum.</summary>
     public const int MaxRanks = 2_000;
 

@@ -32,13 +32,25 @@ public sealed record ValueFilter(
     /// <summary>Asks for a digest with the entries of an index.</summary>
     [Id(8)]
     public WantedEntries? Entries { get; init; }
+
+    /// <summary>
+    /// Whether JSON passes with any media type and with a byte-order mark, as a typed read takes it. Only when all
+    /// nodes know 0.8.0.
+    /// </summary>
+    [Id(9)]
+    public bool IsLenient { get; init; }
 }
 
 /// <summary>What the build of an index wants of a page of keys.</summary>
 /// <param name="Fields">Those of the index, as JSON.</param>
 /// <param name="Count">The page ends at the first key after so many entries.</param>
 [GenerateSerializer, Immutable, Alias("graindb.wanted-entries")]
-public sealed record WantedEntries([property: Id(0)] string Fields, [property: Id(1)] int Count);
+public sealed record WantedEntries([property: Id(0)] string Fields, [property: Id(1)] int Count)
+{
+    /// <summary>Whether the keys have their other entries already, and need only the lenient ones.</summary>
+    [Id(2)]
+    public bool OnlyLenient { get; init; }
+}
 
 /// <summary>The work of one page of a query.</summary>
 /// <param name="Keys">The keys that it passed.</param>

@@ -11,6 +11,9 @@ internal static class StoredJson
     /// </summary>
     public const int MaxDepth = 56;
 
+    /// <summary>The depth that a typed query takes, which is the most that System.Text.Json writes.</summary>
+    public const int MaxLenientDepth = 1_000;
+
     /// <summary>Whether it is <c>application/json</c> or any <c>+json</c>, with or without parameters.</summary>
     public static bool IsMediaType(ReadOnlySpan<char> mediaType)
     {
@@ -22,9 +25,9 @@ internal static class StoredJson
             || essence.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
     }
 
-    public static bool IsDocument(ReadOnlySpan<byte> value)
+    public static bool IsDocument(ReadOnlySpan<byte> value, int maxDepth = MaxDepth)
     {
-        var reader = new Utf8JsonReader(value, new() { MaxDepth = MaxDepth });
+        var reader = new Utf8JsonReader(value, new() { MaxDepth = maxDepth });
         try
         {
             while (reader.Read())

@@ -81,9 +81,10 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
         }
     }
 
-    public async Task PutJsonAsync(string json)
+    public Task PutJsonAsync(string json) => PutBlobAsync(new(Encoding.UTF8.GetBytes(json), "application/json"));
+
+    public async Task PutBlobAsync(Blob value)
     {
-        var value = new Blob(Encoding.UTF8.GetBytes(json), "application/json");
         if (!HasGrains)
         {
             await _client.Keyspace("default").PutAsync(NextKey, value, cancellationToken: Token);
@@ -169,6 +170,16 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
     /// <summary>Asserts an order that differs from that of C#, by the numbers of its values.</summary>
     public Task CheckOrderAsync<TMember>(Expression<Func<T, TMember>> member, int[] wanted) =>
         CheckPagesAsync(wanted, Query.OrderBy(member));
+
+    public async Task<(TMember Min, TMember Max)> ExtremesAsync<TMember>(Expression<Func<T, TMember>> member) =>
+        ((TMember)await Query.MinAsync(member, Token), (TMember)await Query.MaxAsync(member, Token));
+
+    /// <summary>Counts as a query over HTTP does, which names no class.</summary>
+    public async Task<long> CountPlainlyAsync(string where)
+    {
+        var body = Encoding.UTF8.GetBytes($$"""{"prefix":"{{_name}}","where":{{where}},"count":true}""");
+        return (await Remote.Backend.Keys.QueryAsync(Remote.View, body, _name, Token)).Count;
+    }
 
     public Task<decimal> SumAsync<TNumber>(Expression<Func<T, TNumber>> number) => Query.SumAsync(number, Token);
 

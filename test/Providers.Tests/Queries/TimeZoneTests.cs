@@ -21,6 +21,8 @@ public sealed class TimeZoneTests
                 $"{typeof(TimeTests).FullName}.*",
                 "-method",
                 $"*.{nameof(TranslationTests.Random_lambdas_over_the_states_of_grains)}",
+                "-method",
+                $"*.{nameof(SpellingTests.Times_are_found_in_their_short_forms_and_without_an_offset)}",
             ]
         )
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Engine.Queries;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Simulation.Requests;
@@ -27,9 +28,9 @@ internal sealed class QueriedKeys
     private readonly Random _random;
     private readonly string[][] _fields;
 
-    public QueriedKeys(Random random, bool drawsUnset = false)
+    public QueriedKeys(Random random, bool drawsUnset = false, bool isLenient = false)
     {
-        (_random, Draw) = (random, new(random) { DrawsUnset = drawsUnset });
+        (_random, Draw) = (random, new(random, isLenient) { DrawsUnset = drawsUnset });
         _fields =
         [
             [Draw.Field(random.Next(2) == 0)],
@@ -66,8 +67,12 @@ internal sealed class QueriedKeys
 
     public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    /// <summary>Most fit an index.</summary>
-    public QueryRequest DrawQuery() => SpansIndexes && _random.Next(3) == 0 ? DrawForBoth() : DrawForOne();
+    /// <summary>Most fit an index. Beside lenient queries, some are those of a client of 0.7.0.</summary>
+    public QueryRequest DrawQuery()
+    {
+        var query = SpansIndexes && _random.Next(3) == 0 ? DrawForBoth() : DrawForOne();
+        return query.IsTyped && _random.Next(4) == 0 ? ParsedQuery.Of(query).Request with { IsTyped = false } : query;
+    }
 
     /// <summary>Every index covers these keys.</summary>
     private QueryRequest DrawForBoth()
@@ -119,6 +124,7 @@ internal sealed class QueriedKeys
             OrderBy = isOrdered ? Bytes($"[{string.Join(',', orderings)}]") : null,
             GroupBy = isGrouped ? Bytes($"{{{Draw.Vary(order[0], dialect)}}}") : null,
             Sum = isGrouped ? Bytes("""{"path":"$.b"}""") : null,
+            IsTyped = Draw.IsLenient,
             Limit = Draw.Any(1, 3, 100),
             KeysOnly = _random.Next(5) == 0,
             CountOnly = isGrouped || (!isOrdered && _random.Next(5) == 0),

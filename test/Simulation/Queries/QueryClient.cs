@@ -87,7 +87,7 @@ internal sealed class QueryClient(SimulatedCluster cluster, ClientProcess proces
                     key,
                     WriteKind.Put,
                     QueriedKeys.Bytes(keys.Draw.Document()),
-                    process.Random.Next(20) == 0 ? "text/plain" : QueriedKeys.Json,
+                    process.Random.Next(keys.Draw.IsLenient ? 6 : 20) == 0 ? "text/plain" : QueriedKeys.Json,
                     WriteCondition.None,
                     kind < 3 ? TimeSpan.FromMilliseconds(200) : null
                 );

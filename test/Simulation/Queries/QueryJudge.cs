@@ -1,6 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Filters;
+using GrainDb.Engine.Queries;
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -40,7 +42,7 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
         foreach (var (index, pair) in pairs)
         {
             var wanted = RowsAt(pair.Done, index.Definition.Prefix, index.Definition.Suffix)
-                .SelectMany(row => index.Layout.EntriesOf(row));
+                .SelectMany(row => index.Layout.EntriesOf(row, EntrySet.Lenient));
             var stored = Scan(index.Entries, pair.EntriesAt).Skip(1).Select(item => Convert.ToHexString(item.Key.Span));
             cluster.Expect(
                 stored.ToHashSet().SetEquals(wanted.Select(Convert.ToHexString)),
@@ -52,9 +54,14 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
     private static string Show(ScanItem row) =>
         $"{Encoding.ASCII.GetString(row.Key.Span[..3])}@{row.Version}:{Encoding.UTF8.GetString(row.Value.Span)}";
 
+    private static JsonElement DocumentOf(ScanItem row) =>
+        QueryModel.Parse(row.ContentType, row.Value.Span, isLenient: true)!.Value;
+
     private void Judge(AnsweredQuery answer)
     {
         var (query, acknowledged, pages) = answer;
+        var isLenient = pages[0].LenientMarks is not null;
+        query = ParsedQuery.Of(query, isLenient).Request;
         var at = pages[0].Page.ReadTimestamp;
         var name = $"a query by {pages[0].Index ?? "a scan"} at {at}";
         cluster.Expect(
@@ -69,9 +76,20 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
             $"{name} misses an acknowledged write, at the level {query.Consistency.Level}"
         );
 
+        var rows = Evaluate(query, at, isLenient);
         if (query.GroupBy is not null)
-            JudgeGroups(answer, Evaluate(query, at), name);
-        var wanted = Evaluate(query, at).ConvertAll(row => Show(query.KeysOnly ? row with { Value = default } : row));
+            JudgeGroups(answer with { Query = query }, rows, name);
+        if (query.OrderBy is not null && pages[0].Index is not null)
+        {
+            var listed = pages
+                .SelectMany(page => page.Page.Items)
+                .Select(row => row.Key)
+                .ToHashSet(KeyComparer.Instance);
+            var order = JsonElement.Parse(query.OrderBy);
+            rows.RemoveAll(row => !listed.Contains(row.Key) && QueryModel.IsUnreadable(order, DocumentOf(row)));
+        }
+
+        var wanted = rows.ConvertAll(row => Show(query.KeysOnly ? row with { Value = default } : row));
         var found = pages.SelectMany(page => page.Page.Items).Select(Show).ToList();
         if (query.OrderBy is null)
             found.Sort(StringComparer.Ordinal);
@@ -87,24 +105,23 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
             );
     }
 
-    private List<ScanItem> Evaluate(QueryRequest query, Timestamp at)
+    private List<ScanItem> Evaluate(QueryRequest query, Timestamp at, bool isLenient)
     {
         var where = JsonElement.Parse(query.Where);
         var rows = RowsAt(at, query.Prefix, query.Suffix)
             .Where(row =>
-                row.ContentType == QueriedKeys.Json
-                && QueryModel.Parse(row.Value.Span) is { } json
+                QueryModel.Parse(row.ContentType, row.Value.Span, isLenient) is { } json
                 && QueryModel.Holds(where, json)
             );
         if (query.OrderBy is null)
             return [.. rows];
-        return [.. QueryModel.Sort(JsonElement.Parse(query.OrderBy), rows, row => JsonElement.Parse(row.Value.Span))];
+        return [.. QueryModel.Sort(JsonElement.Parse(query.OrderBy), rows, DocumentOf, query.IsTyped)];
     }
 
     private void JudgeGroups(AnsweredQuery answer, List<ScanItem> rows, string name)
     {
         var groups = answer.Pages.SelectMany(page => page.Groups).ToLookup(group => group.Value, group => group.Totals);
-        var documents = rows.ConvertAll(row => JsonElement.Parse(row.Value.Span));
+        var documents = rows.ConvertAll(DocumentOf);
         cluster.Expect(
             groups.Sum(parts => parts.Sum(part => part.Count)) == rows.Count
                 && groups.All(parts =>
@@ -148,7 +165,7 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
                 cluster.Profile.CallTimeout,
                 CancellationToken.None
             );
-            if (!pair.Shows(now) || !pair.IsWide)
+            if (!pair.Shows(now) || !pair.IsLenient)
                 throw new GrainDbException(index.NotReady($"{pair}"));
         });
         return pair;

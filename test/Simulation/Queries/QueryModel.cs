@@ -12,6 +12,19 @@ internal static class QueryModel
 {
     private static readonly JsonElement Null = JsonElement.Parse("null");
 
+    /// <summary>What a query reads in a stored value; null if it passes over it.</summary>
+    public static JsonElement? Parse(string contentType, ReadOnlySpan<byte> value, bool isLenient)
+    {
+        if (isLenient)
+            return Parse(value.StartsWith("\uFEFF"u8) ? value[3..] : value);
+        return contentType == QueriedKeys.Json ? Parse(value) : null;
+    }
+
+    /// <summary>Whether an order by a number meets a text that begins like one. An index may leave it out.</summary>
+    public static bool IsUnreadable(JsonElement order, JsonElement document) =>
+        TypeOf(order[0]) == "number"
+        && TextOf(Ranked(order[0], ValuesOf(order[0], document).Single())) is [>= '+' and <= '9', ..];
+
     /// <summary>Null if it is no JSON.</summary>
     public static JsonElement? Parse(ReadOnlySpan<byte> value)
     {
@@ -33,10 +46,17 @@ internal static class QueryModel
             ? ElementsOf(ValuesOf(where, document).Single()).Any(each => Holds(inner, each))
         : ValuesOf(where, document)
             .DistinctBy(value => value.GetRawText())
-            .Any(value => where.EnumerateObject().All(test => Passes(where, value, test.Name, test.Value)));
+            .Any(value =>
+                where.EnumerateObject().All(test => Passes(where, value, test.Name, Respell(where, test.Value)))
+            );
 
     /// <summary>Takes rows in the order of their keys.</summary>
-    public static IEnumerable<T> Sort<T>(JsonElement order, IEnumerable<T> rows, Func<T, JsonElement> documentOf)
+    public static IEnumerable<T> Sort<T>(
+        JsonElement order,
+        IEnumerable<T> rows,
+        Func<T, JsonElement> documentOf,
+        bool comparesWholeTexts = false
+    )
     {
         var fields = order.EnumerateArray().Reverse().ToList();
         var comparer = Comparer<Scalar>.Create((left, right) => left.Compare(right));
@@ -48,8 +68,12 @@ internal static class QueryModel
 
         static bool Descends(JsonElement field) => field.GetProperty("descending").GetBoolean();
 
-        Scalar KeyOf(JsonElement field, T row) =>
-            Read(field, Ranked(field, ValuesOf(field, documentOf(row)).Single()), QueryLimits.EntryFieldLength);
+        Scalar KeyOf(JsonElement field, T row)
+        {
+            var value = Ranked(field, ValuesOf(field, documentOf(row)).Single());
+            var isWhole = comparesWholeTexts && value.ValueKind == JsonValueKind.String;
+            return Read(field, value, isWhole ? int.MaxValue : QueryLimits.EntryFieldLength);
+        }
     }
 
     /// <summary>The figures of the documents in one group.</summary>
@@ -80,6 +104,45 @@ internal static class QueryModel
     private static string? ReadingOf(JsonElement field) =>
         field.TryGetProperty("as", out var name) ? name.GetString() : null;
 
+    private static string? TypeOf(JsonElement field) =>
+        field.TryGetProperty("read", out var read) && read.TryGetProperty("type", out var type)
+            ? type.GetString()
+            : null;
+
+    private static string? TextOf(JsonElement value) =>
+        value.ValueKind == JsonValueKind.String ? Regex.Unescape(value.GetRawText()[1..^1]) : null;
+
+    /// <summary>A value, or each of a list of operands, in the usual spelling of the field's type.</summary>
+    private static JsonElement Respell(JsonElement field, JsonElement value)
+    {
+        if (TypeOf(field) is not { } type)
+            return value;
+        if (value.ValueKind == JsonValueKind.Array)
+            return JsonElement.Parse(
+                $"[{string.Join(',', ElementsOf(value).Select(each => Respell(field, each).GetRawText()))}]"
+            );
+        var json = (type, TextOf(value)) switch
+        {
+            (_, null) => null,
+            ("number", "NaN") => "false",
+            ("number", "Infinity" or "-Infinity") => TextOf(value)!
+                .Replace("Infinity", "1e999", StringComparison.Ordinal),
+            ("number", var text) when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out _) =>
+                text.TrimStart('+', '0'),
+            ("guid", var text) when Guid.TryParse(text, out var guid) => $"\"{guid}\"",
+            ("boolean", var text) when bool.TryParse(text, out var flag) => flag ? "true" : "false",
+            ("time", [_, _, _, _, '-', ..] text)
+                when DateTimeOffset.TryParse(
+                    text,
+                    CultureInfo.InvariantCulture,
+                    DateTimeStyles.AssumeUniversal,
+                    out var time
+                ) => $"\"{time:O}\"",
+            _ => null,
+        };
+        return json is null ? value : JsonElement.Parse(json);
+    }
+
     private static JsonElement[] ElementsOf(JsonElement value) =>
         value.ValueKind == JsonValueKind.Array ? [.. value.EnumerateArray()] : [];
 
@@ -105,7 +168,8 @@ internal static class QueryModel
     }
 
     private static IEnumerable<JsonElement> ValuesOf(JsonElement field, JsonElement document) =>
-        Follow(field, document, field.GetProperty("path").GetString()!.Split('.', '[')[1..], depth: 0);
+        Follow(field, document, field.GetProperty("path").GetString()!.Split('.', '[')[1..], depth: 0)
+            .Select(value => Respell(field, value));
 
     private static IEnumerable<JsonElement> Follow(JsonElement field, JsonElement value, string[] steps, int depth)
     {
@@ -152,7 +216,7 @@ internal static class QueryModel
 
     private static Scalar Read(JsonElement field, JsonElement value, int length, bool isOperand = false)
     {
-        var text = value.ValueKind == JsonValueKind.String ? Regex.Unescape(value.GetRawText()[1..^1]) : "";
+        var text = TextOf(value) ?? "";
         text = ReadingOf(field) switch
         {
             "caseless" => text.ToLowerInvariant(),

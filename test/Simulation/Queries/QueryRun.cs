@@ -18,7 +18,14 @@ namespace GrainDb.Simulation.Queries;
 /// <param name="RowsByIndex">The matches that indexes found.</param>
 /// <param name="RowsByScan">Those that scans found.</param>
 /// <param name="ChangedWays">The pages that left the index of their order.</param>
-internal sealed record QueryRunResult(string? Violation, int RowsByIndex, int RowsByScan, int ChangedWays);
+internal sealed record QueryRunResult(string? Violation, int RowsByIndex, int RowsByScan, int ChangedWays)
+{
+    /// <summary>The matches that lenient queries found by an index with lenient entries.</summary>
+    public int RowsByLenientEntries { get; init; }
+
+    /// <summary>The typed queries that an index answered before its widening had ended.</summary>
+    public int AnswersBeforeWidening { get; init; }
+}
 
 /// <summary>
 /// Random queries over random values, from one seed. Indexes are built under writers, and have rival indexers, while
@@ -26,10 +33,10 @@ internal sealed record QueryRunResult(string? Violation, int RowsByIndex, int Ro
 /// </summary>
 internal static class QueryRun
 {
-    public static QueryRunResult One(int seed, Trace trace)
+    public static QueryRunResult One(int seed, Trace trace, bool isLenient = false)
     {
         var world = new World(seed, trace);
-        var keys = new QueriedKeys(world.NewRandom("profile"))
+        var keys = new QueriedKeys(world.NewRandom("profile"), isLenient: isLenient)
         {
             DrawsRanks = seed % 4 == 0,
             SpansIndexes = seed % 2 == 0,
@@ -102,7 +109,16 @@ internal static class QueryRun
             .Answers.SelectMany(answer => answer.Pages)
             .ToLookup(page => page.Index is not null, page => page.Page.Figures.Matched);
         var changed = keys.Answers.Count(answer => answer.Pages[0].LeftIndex is not null);
-        return new(world.Failures.FirstOrDefault(), found[true].Sum(), found[false].Sum(), changed);
+        return new(world.Failures.FirstOrDefault(), found[true].Sum(), found[false].Sum(), changed)
+        {
+            RowsByLenientEntries = keys
+                .Answers.SelectMany(answer => answer.Pages)
+                .Where(page => page.LenientMarks > 0)
+                .Sum(page => page.Page.Figures.Matched),
+            AnswersBeforeWidening = keys.Answers.Count(answer =>
+                answer.Query.IsTyped && answer.Pages[0] is { Index: not null, LenientMarks: null }
+            ),
+        };
     }
 
     /// <summary>Splits the entries of an index, or has it built anew.</summary>

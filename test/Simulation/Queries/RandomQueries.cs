@@ -3,7 +3,11 @@ using GrainDb.Interfaces.Queries;
 namespace GrainDb.Simulation.Queries;
 
 /// <summary>Draws documents, fields and conditions from few values, so that they often meet at the edges.</summary>
-internal sealed class RandomQueries(Random random)
+/// <param name="random">Decides all.</param>
+/// <param name="isLenient">
+/// Whether values have other spellings and forms, and typed fields have types. They would move the named seeds.
+/// </param>
+internal sealed class RandomQueries(Random random, bool isLenient = false)
 {
     private static readonly string Long = new('7', QueryLimits.EntryFieldLength);
 
@@ -32,15 +36,40 @@ internal sealed class RandomQueries(Random random)
         $"{Long}b",
     ]);
 
+    private static readonly string[] Spelled = Quote([
+        .. @"1 1.0 +12 -1.5 007 1e2 \u0031 NaN Infinity -Infinity True false".Split(' '),
+        .. "2030-01-31T12:00Z 2030-01-31T13:00:00+01 2030-01-31T13:00+0100".Split(' '),
+        "bb000000-0000-0000-0000-000000000000",
+        "BB000000-0000-0000-0000-000000000000",
+        "bb000000000000000000000000000000",
+        "{AA000000-0000-0000-0000-000000000000}",
+        $"{Long}a",
+        $"{Long}ab",
+        $"{Long}b",
+    ]);
+
     private static readonly string[] Names = ["", "1", "a", "A", "ab", "😀", "2030-01-31"];
     private static readonly string[] Paths = ["$.a", "$.a", "$.a", "$.b", "$.b", "$.a.b", "$.b[1]", "$"];
     private static readonly string[] ListPaths = ["$.a[*]", "$.b[*]", "$.b[*].a"];
 
     /// <summary>A run keeps to some of the values, so that equal ones are common.</summary>
     private readonly string[] _scalars = random.GetItems<string>(
-        [.. Numbers, .. Times, .. Texts, "null", "true", "false"],
+        [
+            .. Numbers,
+            .. Times,
+            .. Texts,
+            "null",
+            "true",
+            "false",
+            .. isLenient ? [.. Spelled, .. Spelled] : (string[])[],
+        ],
         random.Next(4, 30)
     );
+
+    /// <summary>A field keeps its type in all queries, as the member of a class does.</summary>
+    private readonly Dictionary<string, string> _types = new(StringComparer.Ordinal);
+
+    public bool IsLenient => isLenient;
 
     /// <summary>Whether typed fields get scalars that count as missing. They would move the named seeds.</summary>
     public bool DrawsUnset { get; init; }
@@ -51,6 +80,8 @@ internal sealed class RandomQueries(Random random)
     public string Document()
     {
         var whole = Object(2);
+        if (isLenient && random.Next(8) == 0)
+            return $"\uFEFF{whole}";
         return random.Next(24) switch
         {
             0 => whole[..random.Next(whole.Length)],
@@ -77,6 +108,8 @@ internal sealed class RandomQueries(Random random)
         var defaults = Any("", $",\"defaults\":[{Several(steps, () => Any(ValuesOf(field)))}]");
         if (DrawsUnset && random.Next(2) == 0)
             defaults += $",\"unset\":[{Several(steps, () => $"[{Several(3, () => Any("null", Any(_scalars)))}]")}]";
+        if (isLenient)
+            defaults += TypeOf(field);
         return field
             + (random.Next(4) == 0 ? $",\"default\":{Any(ValuesOf(field))}" : "")
             + (ignoresCase is { } flag ? $",\"read\":{{\"ignoreCase\":{(flag ? "true" : "false")}{defaults}}}" : "");
@@ -106,6 +139,15 @@ internal sealed class RandomQueries(Random random)
 
     private static string[] Quote(params string[] texts) => Array.ConvertAll(texts, text => $"\"{text}\"");
 
+    private string TypeOf(string field)
+    {
+        if (field.Contains("\"as\"", StringComparison.Ordinal))
+            return field.Contains("time", StringComparison.Ordinal) ? ",\"type\":\"time\"" : "";
+        if (!_types.TryGetValue(field, out var type))
+            _types[field] = type = Any("number", "number", "number", "guid", "boolean", "");
+        return type == "" ? "" : $",\"type\":\"{type}\"";
+    }
+
     private string[] ValuesOf(string field) =>
         field.Contains("time", StringComparison.Ordinal) ? [.. Times, "null"]
         : field.Contains("count", StringComparison.Ordinal) ? ["0", "1", "2", "null"]
@@ -114,7 +156,8 @@ internal sealed class RandomQueries(Random random)
     private string Test(string field, bool isEqual)
     {
         var values = ValuesOf(field);
-        var ofText = values == _scalars ? Any("startsWith", "startsWith", "endsWith", "contains") : "gt";
+        var isText = values == _scalars && !field.Contains("\"type\"", StringComparison.Ordinal);
+        var ofText = isText ? Any("startsWith", "startsWith", "endsWith", "contains") : "gt";
         var word = isEqual ? Any("eq", "eq", "in") : Any("eq", "ne", "in", "lt", "lte", "gt", "gte", ofText);
         var operand = word switch
         {

@@ -14,6 +14,7 @@ namespace GrainDb.Client.Core.Queries;
 /// Local         clock                   instant   instant
 /// Unspecified   clock                   clock     instant
 /// </code>
+/// A read takes a <see cref="DateTimeOffset"/> without a zone for local time, so its constants count as Local.
 /// An index narrows the search to the wider of the two bounds. Only the bounds depend on the constant, and not the form
 /// of the condition, because a cursor lets only them move between pages.
 /// </summary>

@@ -237,7 +237,7 @@ internal static class Conditions
     private static JsonObject FieldOf(StoredPlace place)
     {
         var field = place.ToField();
-        if (place.Scalars.KeepsKinds && ClockReadings.DifferFromInstants)
+        if (place.Scalars.ReadsLocalTimes || (place.Scalars.KeepsKinds && ClockReadings.DifferFromInstants))
             field[ClockReadings.Mark] = true;
         return field;
     }

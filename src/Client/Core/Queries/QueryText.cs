@@ -34,6 +34,9 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
 
     public string? AsOf { get; init; }
 
+    /// <summary>Whether a class reads the values, so that the database must read them as leniently.</summary>
+    public bool IsTyped { get; init; }
+
     public bool KeysOnly { get; init; }
 
     public bool CountOnly { get; init; }
@@ -68,6 +71,7 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
             ("cursor", Cursor),
             ("snapshot", LeavesSnapshot && Cursor is not null ? false : null),
             ("asOf", AsOf),
+            ("typed", IsTyped ? true : null),
             ("keysOnly", KeysOnly),
             ("count", CountOnly)
         );

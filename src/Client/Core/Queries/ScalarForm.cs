@@ -11,6 +11,9 @@ internal sealed class ScalarForm
     /// <summary>Below every stored time. Times that a converter for Unix times refuses are counted from here.</summary>
     private const decimal BeforeAllTimes = -1e27m;
 
+    /// <summary>The database takes 2 000 ranks, and a value can have five names.</summary>
+    private const int MaxNamesInEachCase = 400;
+
     private static readonly DateTime SampleTime = new(2001, 2, 3, 14, 5, 6, DateTimeKind.Utc);
     private static readonly Type[] Ordered = [typeof(string), typeof(char), typeof(bool), typeof(Guid)];
 
@@ -45,6 +48,14 @@ internal sealed class ScalarForm
                 float => ValueShape.Try(() => shape.Write(float.PositiveInfinity)) is not null,
                 _ => false,
             };
+        MemberType = IsTime ? "time" : MemberTypes.Of(shape, sample);
+        ReadsLocalTimes =
+            IsTime
+            && _type == typeof(DateTimeOffset)
+            && ClockReadings.DifferFromInstants
+            && shape.TryRead("\"2001-02-03T14:05:06\"") is DateTimeOffset zoned
+            && zoned.LocalDateTime == SampleTime
+            && ValueShape.Try(() => shape.Write(zoned))?.ToString() is [.., '+' or '-', _, _, ':', _, _];
         if (_type != typeof(DateTime) || !HasOrder)
             return;
         var (plain, local) = (Written(DateTimeKind.Unspecified), Written(DateTimeKind.Local));
@@ -57,6 +68,9 @@ internal sealed class ScalarForm
     }
 
     public bool IsNumber { get; }
+
+    /// <summary>The <c>type</c> of a field; null if a read takes each value in only one spelling.</summary>
+    public string? MemberType { get; }
 
     /// <summary>False for an object or a list.</summary>
     public bool IsScalar { get; }
@@ -73,6 +87,12 @@ internal sealed class ScalarForm
 
     /// <summary>Whether they are <see cref="DateTime"/>s whose texts have a zone only if their kind has one.</summary>
     public bool KeepsKinds { get; }
+
+    /// <summary>
+    /// Whether they are <see cref="DateTimeOffset"/>s that a read gives the local offset if their text has none, and
+    /// that offset is not always zero.
+    /// </summary>
+    public bool ReadsLocalTimes { get; }
 
     /// <summary>Whether a condition can find the <c>Date</c> that a read gives.</summary>
     public bool HasDates =>
@@ -132,6 +152,8 @@ internal sealed class ScalarForm
     /// <summary>The value of a group; null if no read would give one.</summary>
     public object? Read(string json)
     {
+        if (HasInfinity && MemberType is not null)
+            json = MemberTypes.ToNamedLiteral(json);
         var node = JsonNode.Parse(json);
         return ValueShape.Try(() =>
             node is null ? null
@@ -158,13 +180,9 @@ internal sealed class ScalarForm
         if (!_type.IsEnum || constant is null or double or float or decimal)
             return RoundingOf(constant) == 0 ? [written] : [];
         var value = (Enum)Enum.ToObject(_type, constant);
-        string[] others =
-        [
-            value.ToString("D"),
-            $"\"{value}\"",
-            $"\"{JsonNamingPolicy.CamelCase.ConvertName(value.ToString())}\"",
-        ];
-        return others
+        return NamesOf(value)
+            .Select(name => $"\"{name}\"")
+            .Prepend(value.ToString("D"))
             .Where(json => value.Equals(Enum.IsDefined(_type, value) ? _shape.TryRead(json) : Read(json)))
             .Select(json => JsonNode.Parse(json))
             .Prepend(written)
@@ -212,6 +230,19 @@ internal sealed class ScalarForm
                 : Expressions.DefaultOf(type)
         );
 
+    /// <summary>
+    /// A read takes a name in any case, but each spelling costs a scan of an index. So these are the ones that programs
+    /// write. Where the enum is stored as numbers, names are rare, and only those of .NET count.
+    /// </summary>
+    private string[] NamesOf(Enum value)
+    {
+        var name = value.ToString();
+        string[] usual = [name, JsonNamingPolicy.CamelCase.ConvertName(name)];
+        return HasSingleNames && Enum.GetNames(_type).Length <= MaxNamesInEachCase
+            ? [.. usual, name.ToUpperInvariant(), name.ToLowerInvariant()]
+            : usual;
+    }
+
     private static long TicksOf(object time) =>
         time switch
         {
@@ -222,9 +253,14 @@ internal sealed class ScalarForm
 
     /// <summary>C# compares a constant without a zone with the clock reading of what a read gives.</summary>
     private object WithKind(object constant) =>
-        constant is DateTime { Kind: DateTimeKind.Unspecified } time
-            ? DateTime.SpecifyKind(time, _imposedKind)
-            : constant;
+        constant switch
+        {
+            DateTime { Kind: DateTimeKind.Unspecified } time => DateTime.SpecifyKind(time, _imposedKind),
+
+            // The first and the last instants have no local time.
+            DateTimeOffset time when ReadsLocalTimes && time.ToLocalTime() == time => time.ToLocalTime(),
+            _ => constant,
+        };
 
     private object TimeOf(long ticks) =>
         _type == typeof(DateTime)

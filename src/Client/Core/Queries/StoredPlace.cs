@@ -58,6 +58,9 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     /// <summary>For each step of the path: its <see cref="NamedMember.Unset"/>. The list can end early.</summary>
     private object?[][] Unset { get; init; } = [];
 
+    /// <summary>Whether its path has the key of a dictionary of GUIDs.</summary>
+    private bool HasGuidKeys { get; init; }
+
     /// <summary>The constant behind <c>??</c> among <see cref="Missing"/>. C# may have widened its type.</summary>
     private object? Fallback { get; init; }
 
@@ -131,7 +134,16 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         var emptied = Emptied;
         if (Expressions.IgnoresCase(Expressions.ComparerOf(emptied), source))
             throw Expressions.Refuse(source, $"its keys ignore case; {Advice.ForCaselessKey(Use)}");
-        return Below(source, PathSyntax.Quote(NameOf(index)), Items.Values, ValueIn, ValueIn(emptied));
+        if (index is DateTime or DateTimeOffset)
+            throw Expressions.Refuse(
+                source,
+                "equal times can be stored under different names; use DateOnly keys, "
+                    + "or write Any(pair => pair.Key == time && …)"
+            );
+        return Below(source, PathSyntax.Quote(NameOf(index)), Items.Values, ValueIn, ValueIn(emptied)) with
+        {
+            HasGuidKeys = HasGuidKeys || index is Guid,
+        };
 
         object? ValueIn(object? all) => all is IDictionary pairs && pairs.Contains(index) ? pairs[index] : null;
     }
@@ -271,6 +283,10 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             read["defaults"] = new JsonArray(Array.ConvertAll(Missing, WriteMissing));
         if (WriteUnset() is { } unset)
             read["unset"] = unset;
+        if (Reading is null && Scalars.MemberType is { } type)
+            read["type"] = type;
+        if (HasGuidKeys)
+            read["guidKeys"] = true;
         json["read"] = read;
         return json;
     }
@@ -367,6 +383,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         {
             Path = Path + step,
             Unset = Unset,
+            HasGuidKeys = HasGuidKeys,
             Missing = [.. Missing.Select(owner => owner is null ? null : ValueShape.Try(() => get(owner))), lacking],
         };
 

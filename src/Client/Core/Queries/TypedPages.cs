@@ -32,6 +32,7 @@ internal static class TypedPages
     {
         if (shape is null)
             return await read(text, cancellationToken);
+        text = text with { IsTyped = true };
         var plain = Parse(text.Where) is { } where ? ChangeMarked(where, test => test).ToJsonString() : null;
         var whole = Complete(text.Where, shape);
         if (whole == plain)

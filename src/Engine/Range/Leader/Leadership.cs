@@ -205,7 +205,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             Array.TrueForAll(
                 writes,
                 SystemNames.HasEntries(Descriptor.Keyspace)
-                    ? static write => write.Kind == WriteKind.Delete || write.Key.Span[0] != IndexLayout.EntryMark
+                    ? static write => write.Kind == WriteKind.Delete || write.Key.Span[0] < IndexLayout.EntryMark
                     : static write => write.Kind == WriteKind.Delete
             )
                 ? MemoryLevel.Overfull

@@ -50,6 +50,10 @@ internal readonly record struct EntryInterval(byte[] Start, byte[] End)
             End.SequenceCompareTo(other.End) < 0 ? End : other.End
         );
 
+    /// <summary>The same entries under a mark of <see cref="LenientEntries"/>. An end can be the next mark.</summary>
+    public EntryInterval WithMark(byte mark) =>
+        new(LenientEntries.WithMark(Start, mark), LenientEntries.WithMark(End, (byte)(mark + End[0] - Start[0])));
+
     /// <summary>What a scan has left at its resume key.</summary>
     public EntryInterval From(byte[] resumeKey, bool isReverse) =>
         Within(isReverse ? this with { End = resumeKey } : this with { Start = resumeKey });

@@ -57,7 +57,7 @@ internal sealed class EntryScan(CatalogIndex index, bool isReverse, Func<ScanQue
     /// <summary>The positions are complete only as far as every source was read.</summary>
     private async Task<EntryBatch> MergeAsync(List<EntrySource> sources, int limit)
     {
-        var share = Math.Min(limit, MaxEntriesAtOnce / sources.Count);
+        var share = Math.Min(limit, Math.Max(1, MaxEntriesAtOnce / sources.Count));
         var batches = await Task.WhenAll(sources.Select(source => ScanAsync(source, share)));
         var resume = FirstOf(batches.Select(batch => batch.Resume).OfType<byte[]>());
         var entries = batches

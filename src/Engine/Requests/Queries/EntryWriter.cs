@@ -19,7 +19,11 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
 
     /// <summary>The stored row.</summary>
     public ProgressRow Row { get; private set; } =
-        new(context.Clock.Now(), Timestamp.Zero, Built: []) { NarrowFrom = IndexFaults.BuildsNarrow ? [] : null };
+        new(context.Clock.Now(), Timestamp.Zero, Built: [])
+        {
+            NarrowFrom = IndexFaults.BuildsNarrow ? [] : null,
+            StrictFrom = context.MayBeLenient && !IndexFaults.NeedsWidening ? null : [],
+        };
 
     /// <summary>A timestamp at which <see cref="Row"/> was current.</summary>
     public Timestamp SeenAt { get; private set; }
@@ -62,6 +66,12 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
 
     public async Task CommitAsync(ProgressRow next, CancellationToken stopping)
     {
+        next = next with
+        {
+            LenientMarks = _changes.Keys.Aggregate(Row.LenientMarks, (marks, entry) =>
+                marks | LenientEntries.BitOf(entry.Span)
+            ),
+        };
         var kind = Version.IsZero ? CheckKind.NotExists : CheckKind.VersionEquals;
         var request = new TransactRequest
         {

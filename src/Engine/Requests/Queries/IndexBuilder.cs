@@ -33,11 +33,20 @@ internal sealed class IndexBuilder(
     /// <summary>The ranges compute the entries, and do so for the next page while this one is committed.</summary>
     private async IAsyncEnumerable<int> FromRangesAsync(TimeSpan lag)
     {
-        var filter = AllValues with { CountOnly = true, Entries = new(index.Definition.Fields, context.Batch) };
-        for (var next = ScanAsync(_row.Built, filter); next is not null; )
+        var widens = _row.Built is null;
+        var filter = AllValues with
+        {
+            CountOnly = true,
+            Entries = new(index.Definition.Fields, context.Batch) { OnlyLenient = widens },
+            IsLenient = widens || _row.StrictFrom is null,
+
+            // Queries use the index meanwhile, and wait for the step after this page. Most keys need no new entry.
+            MaxKeys = widens ? context.Batch : QueryLimits.MaxExaminedKeys,
+        };
+        for (var next = ScanAsync(_row.NextKey, filter); next is not null; )
         {
             var page = await next;
-            var goesOn = page.ResumeKey is not null && context.LagOf(_row.At(done)) < lag;
+            var goesOn = !widens && page.ResumeKey is not null && context.LagOf(_row.At(done)) < lag;
             next = goesOn ? ScanAsync(page.ResumeKey, filter) : null;
             next?.Abandon(); // if the commit fails
             writer.Add((page.Digest ?? []).SelectMany(ComputedEntries.Unpack));
@@ -52,7 +61,7 @@ internal sealed class IndexBuilder(
         var widens = _row.Built is null;
         var map = context.Catalog.Current!.FindActive(index.Keyspace)
             ?? throw new GrainDbException(KeyRoute.NoKeyspace(index.Keyspace));
-        var page = await ScanAsync(_row.Built ?? _row.NarrowFrom, AllValues);
+        var page = await ScanAsync(_row.NextKey, AllValues);
         var items = page.Items;
         for (var next = 0; next < items.Count; )
         {

@@ -34,6 +34,9 @@ internal sealed record IndexContext(
     /// <inheritdoc cref="NodeBounds.MissesBeforeChange"/>
     public required int MissesBeforeChange { get; init; }
 
+    /// <summary>Whether lenient filters and entries may be used. Nodes of 0.7.0 know neither.</summary>
+    public bool MayBeLenient => Catalog.Current!.AllNodesKnow(NodeRow.FormatOf080);
+
     /// <summary>Asks the indexer, at the leader of the index's first range.</summary>
     public ValueTask<IndexProgress> AskAsync(
         CatalogIndex index,

@@ -14,10 +14,19 @@ internal static class IndexFaults
         NoRowCheck = new(),
         // A build writes only the entries of release 0.4.0. The widening must make up for that.
         BuildsNarrow = new(),
+        // A build writes only the entries of release 0.7.0. The widening must make up for that too.
+        BuildsStrict = new(),
+        // A step takes every key for one without lenient entries until the widening has ended.
+        StepIgnoresWidening = new(),
+        // A lenient query reads an index that is not widened yet.
+        LenientTooEarly = new(),
         // A query takes the index as it is.
         NoWait = new(),
         // A query takes keys for unchanged although their range has an intent.
         QuietPastIntent = new(),
         // A query does not wait for the entries of a changed value that meets it.
         IgnoresLaterMatches = new();
+
+    /// <summary>Whether a build leaves the lenient entries to the widening. Its errors need one to run.</summary>
+    public static bool NeedsWidening => BuildsNarrow || BuildsStrict || StepIgnoresWidening || LenientTooEarly;
 }

@@ -24,6 +24,9 @@ internal sealed class IndexOrder
     /// <summary>The sources by ascending positions. Those whose positions overlap come together.</summary>
     public List<List<EntrySource>> Stages { get; } = [];
 
+    /// <summary>The bytes of a position before the fields of the order.</summary>
+    public int HeadLength => _head.Length;
+
     /// <summary>The direction of the keys, and of all fields but perhaps the first.</summary>
     public bool IsDescending => _order[^1].IsDescending;
 
@@ -43,12 +46,14 @@ internal sealed class IndexOrder
     /// <param name="equal">So many of them have single values.</param>
     /// <param name="heads">The beginnings of entries that those values give.</param>
     /// <param name="intervals">The entries that can match.</param>
+    /// <param name="marks">Those of the lenient entries that can match too.</param>
     public static IndexOrder? Of(
         ParsedQuery query,
         EntryFields stored,
         int equal,
         List<byte[]> heads,
-        List<EntryInterval> intervals
+        List<EntryInterval> intervals,
+        byte[] marks
     )
     {
         var (order, leading) = (query.Order, stored.Fields.Length - query.Order.Length);
@@ -57,9 +62,11 @@ internal sealed class IndexOrder
         if (intervals.Count * order[0].Ranks?.Keys.Count > MaxRankedIntervals)
             return null;
         var found = new IndexOrder(order, heads is [var lowest, ..] ? HeadOf(lowest, leading) : []);
-        return found.TryStage(found.SourcesOf(intervals, stored.Fields[leading], leading), isNarrow: equal > leading)
-            ? found
-            : null;
+        if (!found.TryStage(found.SourcesOf(intervals, stored.Fields[leading], leading), isNarrow: equal > leading))
+            return null;
+        if (marks is not [])
+            found.AddLenientSources(marks, leading);
+        return found;
     }
 
     public byte[] PositionOf(ReadOnlySpan<byte> key, Document document)
@@ -136,6 +143,41 @@ internal sealed class IndexOrder
                     yield return EntrySource.Of(moved, [.. head, .. from], [.. _head, .. to]);
             }
         }
+    }
+
+    /// <summary>
+    /// Merges each source with its entries under further marks. If these have converted texts to numbers, the entries
+    /// of such texts are left out, or a descending list would pass them all before its first row. That also leaves out
+    /// the texts that only begin like a number, which no read takes.
+    /// </summary>
+    /// <param name="marks">Of <see cref="LenientEntries"/>.</param>
+    /// <param name="leading">The place of the order's first field in the index.</param>
+    private void AddLenientSources(byte[] marks, int leading)
+    {
+        var skipsTexts =
+            _order[0].Field.Type is MemberType.Number or MemberType.LooseNumber
+            && Array.Exists(marks, mark => LenientEntries.Converts(mark, leading));
+        var (start, end) = (TextsFrom("\"+\""u8), TextsFrom("\":\""u8));
+        foreach (var stage in Stages)
+        {
+            List<EntrySource> sources = skipsTexts ? [.. stage.SelectMany(WithoutTexts)] : [.. stage];
+            stage.Clear();
+            stage.AddRange(sources);
+            foreach (var mark in marks)
+                stage.AddRange(
+                    sources.Select(each => each with { StoredHead = LenientEntries.WithMark(each.StoredHead, mark) })
+                );
+        }
+
+        byte[] TextsFrom(ReadOnlySpan<byte> json) => [.. _head, .. SortKey.Of(json, Reading.Value, maxLength: 1)[..^1]];
+
+        IEnumerable<EntrySource> WithoutTexts(EntrySource source) =>
+            (
+                (EntryInterval[])
+                    [source.Positions.From(start, isReverse: true), source.Positions.From(end, isReverse: false)]
+            )
+                .Where(part => !part.IsEmpty)
+                .Select(part => source with { Positions = part });
     }
 
     /// <summary>False if too many sources overlap.</summary>

@@ -31,7 +31,8 @@ internal sealed class IndexPage(
         _examined,
         _matched,
         _bytes;
-    private bool _hasRefused;
+    private bool _hasRefused,
+        _mayHaveCutTexts;
     private int _maxMisses;
 
     /// <summary>Whether the page has room and time for more, so that only its misses can have ended it.</summary>
@@ -93,7 +94,11 @@ internal sealed class IndexPage(
             page,
             resume is null ? null : new(_progress.Done, resume, plan.Index.Id, _progress.EntriesAt),
             plan.Index.Definition.Name
-        );
+        )
+        {
+            HeadLength = plan.Order?.HeadLength ?? 0,
+            MayHaveCutTexts = _mayHaveCutTexts,
+        };
     }
 
     /// <returns>The resume key if the page ends in these sources, else null.</returns>
@@ -212,13 +217,13 @@ internal sealed class IndexPage(
     /// <summary>Only valid JSON has entries, so the value needs no validation.</summary>
     private void Examine(FoundEntry entry, ScanItem? found)
     {
-        if (
-            found is not { } row
-            || !query.Where.Holds(row.Value.Span)
-            || !entry.Position.SequenceEqual(plan.PositionOf(row.Key.Span, row.Value.Span))
-        )
+        if (found is not { } row)
             return;
-        _hasRefused = _digest is not null && _digest.Consider(row.Key.Span, row.Value.Span) && !_digest.TryKeep();
+        var json = query.JsonOf(row.Value.Span);
+        if (!query.Where.Holds(json) || !entry.Position.SequenceEqual(plan.PositionOf(row)))
+            return;
+        _mayHaveCutTexts |= plan.IsOrdered && LongTies.MayBeCut(entry.Position.Length, row.Key.Length);
+        _hasRefused = _digest is not null && _digest.Consider(row.Key.Span, json) && !_digest.TryKeep();
         _matched += _hasRefused ? 0 : 1;
         if (!KeepsRows)
             return;

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Filters;
+using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Queries;
 
@@ -15,11 +16,15 @@ internal sealed class IndexPlan
     /// <summary>A field whose values would give more intervals does not narrow the search.</summary>
     private const int MaxIntervals = 4_096;
 
+    private readonly ParsedQuery _query;
     private readonly EntryFields _stored;
 
-    private IndexPlan(ParsedQuery query, CatalogIndex index, EntryFields stored)
+    /// <summary>Those of the <see cref="LenientEntries"/> that it reads too.</summary>
+    private readonly byte[] _marks;
+
+    private IndexPlan(ParsedQuery query, CatalogIndex index, EntryFields stored, byte[] marks)
     {
-        (Index, _stored) = (index, stored);
+        (_query, Index, _stored, _marks) = (query, index, stored, marks);
         var (fields, equal) = (stored.Fields, 0);
         List<byte[]> heads =
         [
@@ -43,7 +48,8 @@ internal sealed class IndexPlan
             ];
         Narrowing = (2 * equal) + (bounds is null ? 0 : 1);
         PassesOtherKeys = !isExact && query.Request.Prefix.Length > index.Definition.Prefix.Length;
-        Order = IndexOrder.Of(query, stored, equal, heads, Intervals);
+        Order = IndexOrder.Of(query, stored, equal, heads, Intervals, marks);
+        Intervals.AddRange([.. marks.SelectMany(mark => Intervals.Select(each => each.WithMark(mark)))]);
 
         List<EntryInterval>? Narrow(bool isOfValues) =>
             new FieldBounds(fields[equal], isOfValues).Of(query.Where) is { } found
@@ -86,26 +92,36 @@ internal sealed class IndexPlan
                 .Where(index => index.Layout.Covers(query.Request.Prefix, query.Request.Suffix))
                 .SelectMany(index =>
                     index
-                        .Layout.Variants.Where(variant => query.Reads(variant.Fields[0]))
-                        .Select(variant => new IndexPlan(query, index, variant))
+                        .Layout.Variants.Select(query.WithOwnTypes)
+                        .Where(variant => query.Reads(variant.Fields[0]))
+                        .Select(variant => new IndexPlan(query, index, variant, marks: []))
                 )
                 .Where(plan => plan.IsOrdered || plan.Narrowing > 0)
                 .OrderByDescending(plan => (plan.IsOrdered, plan.Narrowing, plan.Index.Definition.Prefix.Length))
                 .DistinctBy(plan => plan.Index),
         ];
 
+    /// <summary>The same plan for an index that has lenient entries with these marks. Most have none.</summary>
+    public IndexPlan With(int lenientMarks) =>
+        _query.IsLenient && LenientEntries.MarksFor(_stored.Fields, lenientMarks) is [_, ..] marks
+            ? new(_query, Index, _stored, marks)
+            : this;
+
     /// <summary>The position of a match.</summary>
-    public byte[] PositionOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    public byte[] PositionOf(ScanItem row)
     {
+        var key = row.Key.Span;
+        var value = _query.JsonOf(row.Value.Span);
         var document = new Document(value, _stored.Fields[0].FollowsRefs);
         if (Order is not null)
             return Order.PositionOf(key, document);
 
-        // The entry of a long array can stand for elements of any dialect, so all stored entries count.
+        // The entry of a long array can stand for elements of any dialect, so all stored entries count. They also
+        // do where a row can be found under several marks.
         var entries =
-            NeedsWideIndex && _stored.Fields[0].Path.HasStar
-                ? Index.Layout.EntriesOf(key, value)
-                : _stored.EntriesOf(key, document);
+            _marks is not [] ? Index.Layout.EntriesOf(row, EntrySet.Lenient)
+            : NeedsWideIndex && _stored.Fields[0].Path.HasStar ? Index.Layout.EntriesOf(key, value)
+            : _stored.EntriesOf(key, document);
         return entries is [var only] ? only
             : EntryInterval.Intersect([.. entries.Select(entry => new EntryInterval(entry, [.. entry, 0]))], Intervals)
                 is [var first, ..]

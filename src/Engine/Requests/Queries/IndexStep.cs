@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Filters;
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
@@ -142,8 +143,12 @@ internal sealed class IndexStep(
                 },
                 stopping
             );
-        var isWide = (before ?? after) is { } row && writer.Row.IsWideAt(_feed.Map.RoutingKeyOf(row.Key).Span);
-        writer.Replace(index.Layout.EntriesOf(before, isWide), index.Layout.EntriesOf(after, isWide));
+        if ((before ?? after) is not { } row)
+            return;
+        var set = writer.Row.EntriesAt(_feed.Map.RoutingKeyOf(row.Key).Span);
+        if (IndexFaults.StepIgnoresWidening && writer.Row.StrictFrom is not null)
+            set = EntrySet.Wide;
+        writer.Replace(index.Layout.EntriesOf(before, set), index.Layout.EntriesOf(after, set));
     }
 
     private ValueTask<ScanItem?[]> ReadSomeAsync(IEnumerable<ReadOnlyMemory<byte>> keys, Timestamp at) =>

@@ -152,7 +152,8 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
 
         _version = writer.Version;
         Publish(row.At(writer.SeenAt) with { UnchangedSince = step.HasChanges ? row.Done : before.UnchangedSince });
-        if (row is { NarrowFrom: not null, Doing.IsZero: true } && row.Done >= _widenFailedAt.Add(SaveEvery))
+        var mayWiden = row.NarrowFrom is not null || (row.StrictFrom is not null && context.MayBeLenient);
+        if (mayWiden && row.Doing.IsZero && row.Done >= _widenFailedAt.Add(SaveEvery))
         {
             _widenFailedAt = row.Done;
             var pause = await BuildAsync(writer, row.Done, stopping);

@@ -61,7 +61,11 @@ internal sealed class LaterChanges
     {
         foreach (var (key, value) in _values)
         {
-            if (value is { } stored && key.Span.StartsWith(query.Request.Prefix) && query.Where.Holds(stored.Span))
+            if (
+                value is { } stored
+                && key.Span.StartsWith(query.Request.Prefix)
+                && query.Where.Holds(query.JsonOf(stored.Span))
+            )
                 return !IndexFaults.IgnoresLaterMatches;
         }
 

@@ -7,12 +7,16 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Queries;
+using GrainDb.Shared;
 
 namespace GrainDb.Engine.Queries;
 
 /// <summary>A query whose parts are valid.</summary>
 internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Ordering[] Order)
 {
+    /// <summary>Whether it reads all that a deserializer takes, and not only what release 0.7.0 has read.</summary>
+    public bool IsLenient { get; private init; }
+
     /// <summary>
     /// What it wants of rows that come in no order. One position more tells where the next page begins.
     /// </summary>
@@ -22,6 +26,7 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
             Order = Request.OrderBy is { } order ? new(order, Request.From?.ResumeKey, Request.Limit + 1) : null,
             GroupBy = Request.GroupBy,
             Sum = Request.Sum,
+            IsLenient = IsLenient,
         };
 
     /// <summary>
@@ -36,18 +41,53 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
     /// <summary>For a snapshot that is named, the nearest replica that has it will do.</summary>
     public ReadConsistency Nearest => new(ReadLevel.Eventual, default, default, Request.Consistency.LocalOnly);
 
+    /// <param name="request">The query.</param>
+    /// <param name="isLenient">If not, a typed query loses the types of its fields.</param>
     /// <exception cref="GrainDbException">It is wrong.</exception>
-    public static ParsedQuery Of(QueryRequest request)
+    public static ParsedQuery Of(QueryRequest request, bool isLenient = false)
     {
+        if (request.IsTyped && !isLenient)
+            request = request with
+            {
+                Where = Strict(request.Where),
+                OrderBy = Strict(request.OrderBy),
+                GroupBy = Strict(request.GroupBy),
+                Sum = Strict(request.Sum),
+            };
         if (request.OrderBy is not null && request.CountOnly)
             throw new GrainDbException(
                 Failure.NotApplied(ErrorCode.InvalidRequest, "$.orderBy cannot be combined with count, groupBy or sum.")
             );
-        var parser = new QueryParser();
+        var parser = new QueryParser(isLenient: isLenient);
         var query = new ParsedQuery(request, parser.ReadCondition(request.Where), parser.ReadOrder(request.OrderBy));
         _ = parser.ReadGroupBy(request.GroupBy);
         _ = parser.ReadSum(request.Sum);
-        return query;
+        return query with { IsLenient = isLenient };
+
+        static byte[]? Strict(byte[]? json) => json is null ? null : StrictQuery.Of(json);
+    }
+
+    /// <summary>The JSON that it reads in a stored value.</summary>
+    public ReadOnlySpan<byte> JsonOf(ReadOnlySpan<byte> value) => IsLenient ? JsonEncoding.ToUtf8(value) : value;
+
+    /// <summary>The fields of an index, with the types that it gives them.</summary>
+    public EntryFields WithOwnTypes(EntryFields stored)
+    {
+        if (!IsLenient)
+            return stored;
+        var typed = Order.Select(each => each.Field).Concat(Where.Compared).Where(each => each.IsLenient);
+        return new(Array.ConvertAll(stored.Fields, WithType));
+
+        Field WithType(Field field)
+        {
+            foreach (var asked in typed.Where(each => each.Path.Dialect == stored.Dialect))
+            {
+                if (field.WithTypeOf(asked) is var alike && alike.ReadsLike(asked))
+                    return alike;
+            }
+
+            return field;
+        }
     }
 
     public bool Reads(Field field) =>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using GrainDb.Engine.Filters;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 
@@ -20,7 +21,10 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
         NarrowComplete = 2,
         Building = 3,
         Complete = 4,
-        Widening = 5;
+        Widening = 5,
+        WideningToLenient = 6,
+        LenientBuilding = 7,
+        LenientComplete = 8;
 
     private const int HeadBytes = 1 + (2 * sizeof(ulong));
 
@@ -30,48 +34,84 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
     /// </summary>
     public byte[]? NarrowFrom { get; init; }
 
+    /// <summary>
+    /// From this routing key on, keys lack their <see cref="LenientEntries"/>; null if all have them. It moves only
+    /// when all keys are wide. While it is empty, nodes of 0.7.0 can read the row.
+    /// </summary>
+    public byte[]? StrictFrom { get; init; }
+
+    /// <inheritdoc cref="IndexProgress.LenientMarks"/>
+    public int LenientMarks { get; init; }
+
+    /// <summary>The routing key at which the build or a widening goes on; null if nothing is left.</summary>
+    public byte[]? NextKey => Built ?? NarrowFrom ?? StrictFrom;
+
+    private byte State =>
+        (StrictFrom, NarrowFrom) switch
+        {
+            (null, _) => Built is null ? LenientComplete : LenientBuilding,
+            ([_, ..], _) => WideningToLenient,
+            (_, null) => Built is null ? Complete : Building,
+            (_, []) => Built is null ? NarrowComplete : NarrowBuilding,
+            _ => Widening,
+        };
+
     /// <exception cref="InvalidDataException">A newer program wrote it.</exception>
-    public static ProgressRow Decode(ReadOnlySpan<byte> value) =>
-        value is [>= NarrowBuilding and <= Widening, ..] && value.Length >= HeadBytes
-            ? new(
-                new(BinaryPrimitives.ReadUInt64BigEndian(value[1..])),
-                new(BinaryPrimitives.ReadUInt64BigEndian(value[9..])),
-                value[0] is Building or NarrowBuilding ? value[HeadBytes..].ToArray() : null
-            )
+    public static ProgressRow Decode(ReadOnlySpan<byte> value)
+    {
+        if (value is not [>= NarrowBuilding and <= LenientComplete and var state, ..] || value.Length < LengthOf(state))
+            throw new InvalidDataException("the progress of an index has an unknown format");
+        var key = value[LengthOf(state)..].ToArray();
+        return new(
+            new(BinaryPrimitives.ReadUInt64BigEndian(value[1..])),
+            new(BinaryPrimitives.ReadUInt64BigEndian(value[9..])),
+            state is NarrowBuilding or Building or LenientBuilding ? key : null
+        )
+        {
+            NarrowFrom = state switch
             {
-                NarrowFrom = value[0] switch
-                {
-                    Building or Complete => null,
-                    Widening => value[HeadBytes..].ToArray(),
-                    _ => [],
-                },
-            }
-            : throw new InvalidDataException("the progress of an index has an unknown format");
+                NarrowBuilding or NarrowComplete => [],
+                Widening => key,
+                _ => null,
+            },
+            StrictFrom = state switch
+            {
+                LenientBuilding or LenientComplete => null,
+                WideningToLenient => key,
+                _ => [],
+            },
+            LenientMarks = state < WideningToLenient ? 0 : BinaryPrimitives.ReadUInt16BigEndian(value[HeadBytes..]),
+        };
+    }
 
     public byte[] Encode()
     {
-        var head = new byte[HeadBytes];
-        head[0] = NarrowFrom switch
-        {
-            null => Built is null ? Complete : Building,
-            [] => Built is null ? NarrowComplete : NarrowBuilding,
-            _ => Widening,
-        };
+        var head = new byte[LengthOf(State)];
+        head[0] = State;
         BinaryPrimitives.WriteUInt64BigEndian(head.AsSpan(1), Done.Value);
         BinaryPrimitives.WriteUInt64BigEndian(head.AsSpan(9), Doing.Value);
-        return [.. head, .. Built ?? NarrowFrom ?? []];
+        if (head.Length > HeadBytes)
+            BinaryPrimitives.WriteUInt16BigEndian(head.AsSpan(HeadBytes), (ushort)LenientMarks);
+        return [.. head, .. NextKey ?? []];
     }
 
-    public bool HasBuilt(ReadOnlySpan<byte> routingKey) => Built is null || routingKey.SequenceCompareTo(Built) < 0;
+    public bool HasBuilt(ReadOnlySpan<byte> routingKey) => IsBelow(routingKey, Built);
 
-    public bool IsWideAt(ReadOnlySpan<byte> routingKey) =>
-        NarrowFrom is null || routingKey.SequenceCompareTo(NarrowFrom) < 0;
+    /// <summary>The entries that a key has, once the build has passed it.</summary>
+    public EntrySet EntriesAt(ReadOnlySpan<byte> routingKey)
+    {
+        if (!IsBelow(routingKey, NarrowFrom))
+            return EntrySet.Narrow;
+        return IsBelow(routingKey, StrictFrom) ? EntrySet.Lenient : EntrySet.Wide;
+    }
 
-    /// <summary>
-    /// The row when its build, or after that its widening, has come to a routing key; null for the end.
-    /// </summary>
-    public ProgressRow Reaching(byte[]? routingKey) =>
-        Built is null ? this with { NarrowFrom = routingKey } : this with { Built = routingKey };
+    /// <summary>The row when <see cref="NextKey"/> has come to a routing key; null for the end.</summary>
+    public ProgressRow Reaching(byte[]? routingKey)
+    {
+        if (Built is not null)
+            return this with { Built = routingKey };
+        return NarrowFrom is not null ? this with { NarrowFrom = routingKey } : this with { StrictFrom = routingKey };
+    }
 
     /// <summary>What the row says of the entries at a timestamp at which it is current.</summary>
     public IndexProgress At(Timestamp seen) =>
@@ -79,8 +119,16 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
         {
             IsBuilt = Built is null,
             IsWide = NarrowFrom is null,
+            IsLenient = StrictFrom is null,
+            LenientMarks = LenientMarks,
             Done = Done,
             UnchangedSince = Done,
             EntriesAt = Doing.IsZero ? seen : Timestamp.Zero,
         };
+
+    /// <summary>The bytes before the routing key.</summary>
+    private static int LengthOf(byte state) => HeadBytes + (state < WideningToLenient ? 0 : sizeof(ushort));
+
+    private static bool IsBelow(ReadOnlySpan<byte> routingKey, byte[]? end) =>
+        end is null || routingKey.SequenceCompareTo(end) < 0;
 }

@@ -23,10 +23,16 @@ internal sealed class QueryPage(
 
     private readonly QueryRequest _request = query.Request;
 
+    /// <summary>It stops being lenient if the index that serves it is not widened yet.</summary>
+    private ParsedQuery _query = query;
+
     /// <summary>Whether it has tried the indexes again, after one had caught up.</summary>
     private bool _isSecondTry;
 
     private (CatalogIndex Index, Failure Why)? _refused;
+
+    /// <inheritdoc cref="ParsedQuery.IsLenient"/>
+    public bool IsLenient => _query.IsLenient;
 
     /// <summary>Why the best index could not serve; null if none has failed.</summary>
     public Failure? Refusal => _refused?.Why;
@@ -43,7 +49,7 @@ internal sealed class QueryPage(
         var began = context.Clock.Now();
         var half = Share(2);
         var plans = await new PlanChoice(_request, context, Share(8), cancellationToken).RankAsync(
-            IndexPlan.AllFor(query, map.Indexes),
+            IndexPlan.AllFor(_query, map.Indexes),
             map.Keyspace.Partitioning
         );
         (IndexPlan Plan, IndexSnapshot Snapshot)? left = null;
@@ -59,6 +65,12 @@ internal sealed class QueryPage(
                     plan.Index,
                     plan.Index.NotReady("it is from release 0.4.0, and still gets further entries")
                 );
+            else if (LacksLenientEntries(snapshot))
+            {
+                // To wait for the widening would leave a long sorted list without its index for minutes.
+                _query = ParsedQuery.Of(_request, isLenient: false);
+                return await BeginAsync(map);
+            }
             else if (await TryIndexAsync(map, plan, snapshot, plans[(plans.IndexOf(plan) + 1)..]) is { } page)
                 return page;
             else if (Refusal is null && Load < SortLoad.TooManyMatches)
@@ -95,16 +107,20 @@ internal sealed class QueryPage(
         if (from.Index == Guid.Empty)
             return (await ContinueScanAsync(map, from))!;
         if (
-            IndexPlan.AllFor(query, map.Indexes.Where(index => index.Id == from.Index)) is not [var plan]
+            IndexPlan.AllFor(_query, map.Indexes.Where(index => index.Id == from.Index)) is not [var plan]
             || from.IsSorted != Sorts(plan)
         )
             throw new GrainDbException(QueryStore.IndexGone);
         try
         {
-            var snapshot = isInPresent
-                ? await WaitForAsync(plan.Index, Share(2))
-                : new(new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt));
+            var row = new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null)
+            {
+                LenientMarks = from.LenientMarks ?? 0,
+            };
+            var snapshot = isInPresent ? await WaitForAsync(plan.Index, Share(2)) : new(row.At(from.EntriesAt));
             snapshot.Progress.OrThrow();
+            if (LacksLenientEntries(snapshot))
+                throw new GrainDbException(plan.Index.NotReady("this node has not seen the end of its widening yet"));
             return (await ByIndexAsync(plan, snapshot, budget, hasOtherWay: false))!;
         }
         catch (GrainDbException) when (plan.Index.FindEntries(context.Catalog.Current!) is null)
@@ -116,14 +132,17 @@ internal sealed class QueryPage(
     private async Task<IndexSnapshot> WaitForAsync(CatalogIndex index, TimeBudget time)
     {
         var since = context.Time.GetTimestamp();
-        var snapshot = await waits.WaitAsync(index, query, time, cancellationToken);
+        var snapshot = await waits.WaitAsync(index, _query, time, cancellationToken);
         IndexWait += context.Time.GetElapsedTime(since);
         return snapshot;
     }
 
+    private bool LacksLenientEntries(IndexSnapshot snapshot) =>
+        _query.IsLenient && !snapshot.Progress.IsLenient && !IndexFaults.LenientTooEarly;
+
     private TimeBudget Share(int parts) => new(context.Time, budget.Left / parts);
 
-    private bool Sorts(IndexPlan plan) => query.Order is not [] && !plan.IsOrdered;
+    private bool Sorts(IndexPlan plan) => _query.Order is not [] && !plan.IsOrdered;
 
     private async Task<QueryResult?> TryIndexAsync(
         KeyspaceMap map,
@@ -137,12 +156,14 @@ internal sealed class QueryPage(
             // A range of entries can be away although the indexer answers. Then a scan needs time too.
             if (!plan.IsOrdered)
                 return await ByIndexAsync(plan, snapshot, Share(2), hasOtherWay: otherPlans is not []);
-            return await new OrderedSearch(query, plan, context, budget, cancellationToken).ReadAsync(
-                new(query, plan, snapshot, context, Share(2), cancellationToken),
+            plan = plan.With(snapshot.Progress.LenientMarks);
+            var page = await new OrderedSearch(_query, plan, context, budget, cancellationToken).ReadAsync(
+                new(_query, plan, snapshot, context, Share(2), cancellationToken),
                 otherPlans,
                 map.Keyspace.Partitioning,
                 TryInPlaceOfOrderedAsync
             );
+            return page.LeftIndex is null ? WithSnapshot(page, plan, snapshot) : page;
         }
         catch (GrainDbException exception)
         {
@@ -161,7 +182,8 @@ internal sealed class QueryPage(
             if (plan is null)
                 return await SortAsync(from => ScanAsync(from, time), time, hasOtherWay: true);
             var snapshot = await WaitForAsync(plan.Index, Share(8));
-            return snapshot.Progress.Failure is null && (snapshot.Progress.IsWide || !plan.NeedsWideIndex)
+            var hasEntries = (snapshot.Progress.IsWide || !plan.NeedsWideIndex) && !LacksLenientEntries(snapshot);
+            return snapshot.Progress.Failure is null && hasEntries
                 ? await ByIndexAsync(plan, snapshot, time, hasOtherWay: true)
                 : null;
         }
@@ -178,19 +200,29 @@ internal sealed class QueryPage(
         bool hasOtherWay
     )
     {
+        plan = plan.With(snapshot.Progress.LenientMarks);
         var page = Sorts(plan) ? await SortAsync(ReadAsync, time, hasOtherWay) : await ReadAsync(_request.From);
-        return page?.Next is { } next
-            ? page with
-            {
-                Next = next with { Index = plan.Index.Id, EntriesAt = snapshot.Progress.EntriesAt },
-            }
-            : page;
+        return page is null ? null : WithSnapshot(page, plan, snapshot);
 
         Task<QueryResult> ReadAsync(QueryPosition? from) =>
-            new IndexPage(query, plan, snapshot, context, new(context.Time, time.Left), cancellationToken).ReadAsync(
+            new IndexPage(_query, plan, snapshot, context, new(context.Time, time.Left), cancellationToken).ReadAsync(
                 from?.ResumeKey
             );
     }
+
+    private static QueryResult WithSnapshot(QueryResult page, IndexPlan plan, IndexSnapshot snapshot) =>
+        page with
+        {
+            Next = page.Next is null
+                ? null
+                : page.Next with
+                {
+                    Index = plan.Index.Id,
+                    EntriesAt = snapshot.Progress.EntriesAt,
+                },
+            EntriesAt = snapshot.Progress.EntriesAt,
+            LenientMarks = snapshot.Progress.LenientMarks,
+        };
 
     /// <summary>Scans in place of an index that is not ready, unless that catches up while the query waits.</summary>
     /// <exception cref="GrainDbException">Neither the index nor a turn to scan has come in time.</exception>
@@ -198,7 +230,9 @@ internal sealed class QueryPage(
     {
         var first = await ScanAsync(from: null, budget, isBrief: true);
         if (!ExpectsNextPage(first))
-            return query.Order is [] ? first : await SortAsync(_ => Task.FromResult(first), budget, hasOtherWay: false);
+            return _query.Order is []
+                ? first
+                : await SortAsync(_ => Task.FromResult(first), budget, hasOtherWay: false);
 
         // The last quarter of the time is for the scan. A query for replicas alone must not ask the indexer.
         var fallback = waits.FallbackOf(index);
@@ -227,7 +261,7 @@ internal sealed class QueryPage(
     /// <summary>The cursor does not tell for which index the scan stands in, so it counts for all that fit.</summary>
     private Task<QueryResult?> ContinueScanAsync(KeyspaceMap map, QueryPosition from)
     {
-        var fallbacks = IndexPlan.AllFor(query, map.Indexes).ConvertAll(plan => waits.FallbackOf(plan.Index));
+        var fallbacks = IndexPlan.AllFor(_query, map.Indexes).ConvertAll(plan => waits.FallbackOf(plan.Index));
         fallbacks.ForEach(fallback => fallback.BeginLaterPage(from.ResumeKey));
         return ScanInTurnAsync(fallbacks);
     }
@@ -250,7 +284,7 @@ internal sealed class QueryPage(
     private bool ExpectsNextPage(QueryResult page) => page.Next is not null && page.Page.Items.Count < _request.Limit;
 
     private async Task<QueryResult?> ByScanAsync() =>
-        query.Order is []
+        _query.Order is []
             ? await ScanAsync(_request.From, budget)
             : await SortAsync(from => ScanAsync(from, budget), budget, hasOtherWay: false);
 
@@ -260,7 +294,7 @@ internal sealed class QueryPage(
         bool hasOtherWay
     )
     {
-        var sorted = new SortedPage(query, context, time, cancellationToken);
+        var sorted = new SortedPage(_query, context, time, cancellationToken);
         var page = await sorted.ReadAsync(readPart, hasOtherWay);
         Load = sorted.Load;
         return page;
@@ -279,7 +313,7 @@ internal sealed class QueryPage(
                 _request.KeysOnly,
                 from?.ResumeKey
             ),
-            isBrief ? query.Filter with { MaxKeys = FewKeys } : query.Filter,
+            isBrief ? _query.Filter with { MaxKeys = FewKeys } : _query.Filter,
             _request.Consistency,
             time.Left,
             cancellationToken,

@@ -57,19 +57,43 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
             context.Catalog.Current is { } known && Knows(known, request)
                 ? known
                 : await RefreshAsync(budget, cancellationToken);
-        var query = ParsedQuery.Of(request);
-        var (map, page) = (
-            RequireKeyspace(view, request.Keyspace),
-            new QueryPage(query, context, waits, budget, cancellationToken)
-        );
+
+        // A later page reads as the first did, because its position and its index's snapshot mean nothing otherwise.
+        var mayBeLenient = request.From is null ? context.MayBeLenient : request.From.LenientMarks is not null;
+        var query = ParsedQuery.Of(request, isLenient: request.IsTyped && mayBeLenient);
+        var map = RequireKeyspace(view, request.Keyspace);
         if (query.Where.Constant == false)
             return await AnswerEmptyAsync(request, budget, cancellationToken);
+        var result = await ReadPageAsync(query, map, budget, cancellationToken);
+        if (request.IsTyped && result.MayHaveCutTexts)
+            result = await SortLongTiesAsync(query, result, map, budget, cancellationToken);
+        return result with
+        {
+            Groups = Array.ConvertAll(result.Page.Digest ?? [], row => new QueryGroup(
+                SortKey.ToJson(row.SortKey),
+                row.Totals
+            )),
+        };
+    }
+
+    private async Task<QueryResult> ReadPageAsync(
+        ParsedQuery query,
+        KeyspaceMap map,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var request = query.Request;
+        var page = new QueryPage(query, context, waits, budget, cancellationToken);
         var result = request.From is { } from ? await page.ContinueAsync(map, from) : await page.BeginAsync(map);
         if (result is null && page.Load == SortLoad.TooManyMatches)
         {
             var fresh = RequireKeyspace(await RefreshAsync(budget, cancellationToken), request.Keyspace);
             if (!fresh.Indexes.Select(index => index.Id).SequenceEqual(map.Indexes.Select(index => index.Id)))
-                result = await (page = new(query, context, waits, budget, cancellationToken)).BeginAsync(fresh);
+            {
+                page = new(query, context, waits, budget, cancellationToken);
+                result = await page.BeginAsync(fresh);
+            }
         }
 
         // While an index is merely not ready, the advice to create one would mislead.
@@ -84,14 +108,43 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
             result.Page.Figures.Examined,
             new KeyValuePair<string, object?>("by", result.Index is null ? "scan" : "index")
         );
+        var marks = page.IsLenient ? result.LenientMarks ?? 0 : default(int?);
         return result with
         {
+            Next = result.Next is null ? null : result.Next with { LenientMarks = marks },
+            LenientMarks = marks,
             IndexWait = page.IndexWait,
-            Groups = Array.ConvertAll(result.Page.Digest ?? [], row => new QueryGroup(
-                SortKey.ToJson(row.SortKey),
-                row.Totals
-            )),
         };
+    }
+
+    private async Task<QueryResult> SortLongTiesAsync(
+        ParsedQuery query,
+        QueryResult page,
+        KeyspaceMap map,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var withValues = query.Request with { KeysOnly = false };
+        if (query.Request.KeysOnly)
+            page = await ReadPageAsync(query with { Request = withValues }, map, budget, cancellationToken);
+        var answered = ParsedQuery.Of(withValues, isLenient: page.LenientMarks is not null);
+        var rows = await new LongTies(answered, ReadFromAsync).SortAsync(page);
+        return page with
+        {
+            Page = page.Page with { Items = query.Request.KeysOnly ? rows.ConvertAll(RowSieve.WithoutValue) : rows },
+        };
+
+        Task<QueryResult> ReadFromAsync(QueryPosition from, int limit) =>
+            ReadPageAsync(
+                answered with
+                {
+                    Request = answered.Request with { From = from, Limit = limit },
+                },
+                map,
+                budget,
+                cancellationToken
+            );
     }
 
     private static bool Knows(CatalogSnapshot view, QueryRequest request) =>

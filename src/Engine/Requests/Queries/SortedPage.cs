@@ -95,7 +95,10 @@ internal sealed class SortedPage(
                 ? null
                 : new(at, positions[items.Count].SortKey, Guid.Empty, Timestamp.Zero) { IsSorted = true },
             first.Index
-        );
+        )
+        {
+            MayHaveCutTexts = Array.Exists(positions, each => LongTies.MayBeCut(each.SortKey.Length, each.KeyLength)),
+        };
     }
 
     private async Task<List<ScanItem>> ReadRowsAsync(DigestRow[] positions, Timestamp at)

@@ -21,6 +21,8 @@ internal sealed class Comparison(Field compared, FieldTest[] tests, bool isOneEn
 
     public override IEnumerable<Comparison> Required => [this];
 
+    public override IEnumerable<Field> Compared => Fields;
+
     public override bool? Constant => Array.Exists(tests, test => test.IsEmptyList) ? false : null;
 
     /// <summary>

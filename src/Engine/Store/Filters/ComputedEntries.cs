@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Filters;
 /// The entries that the build of an index needs for a page of keys, as many as one transaction takes. They travel in a
 /// single row, each behind its length, because thousands of rows would cost more to serialize than to compute.
 /// </summary>
-internal sealed class ComputedEntries(WantedEntries wanted) : Digest
+internal sealed class ComputedEntries(WantedEntries wanted, EntrySet set) : Digest
 {
     /// <summary>The old and new entries of one more key still fit into a transaction.</summary>
     public const int FullBytes = 2 << 20;
@@ -35,9 +35,13 @@ internal sealed class ComputedEntries(WantedEntries wanted) : Digest
         }
     }
 
-    public override bool Consider(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    public override bool Consider(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        Consider(key, "application/json", value);
+
+    /// <summary>The same for any stored value. Its media type and its encoding decide which entries it has.</summary>
+    public bool Consider(ReadOnlySpan<byte> key, string contentType, ReadOnlySpan<byte> value)
     {
-        _considered = Layout.EntriesOf(key, value);
+        _considered = Layout.EntriesOf(key, contentType, value, set, wanted.OnlyLenient);
         return _considered is not [];
     }
 

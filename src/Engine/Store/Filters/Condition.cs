@@ -15,6 +15,9 @@ internal abstract class Condition(Field[] fields)
     /// <summary>The comparisons at the top, which every match meets.</summary>
     public virtual IEnumerable<Comparison> Required => [];
 
+    /// <summary>The fields by which an index can narrow it.</summary>
+    public virtual IEnumerable<Field> Compared => [];
+
     /// <summary>
     /// Its result if that is the same for every value, as an empty list of choices makes it; null if that is not known.
     /// </summary>
@@ -43,6 +46,8 @@ internal sealed class Junction(bool isAnd, Condition[] parts) : Condition([.. pa
     public Condition[] Parts { get; } = parts;
 
     public override IEnumerable<Comparison> Required => IsAnd ? Parts.OfType<Comparison>() : [];
+
+    public override IEnumerable<Field> Compared => Parts.SelectMany(part => part.Compared);
 
     public override bool? Constant { get; } =
         Array.Exists(parts, part => part.Constant == !isAnd) ? !isAnd

@@ -20,6 +20,19 @@ internal enum Dialect
     FollowsRefs = 8,
 }
 
+/// <summary>Which entries the keys of an index have. Each set includes the one before.</summary>
+internal enum EntrySet
+{
+    /// <summary>Those of <see cref="Dialect.Of040"/>.</summary>
+    Narrow,
+
+    /// <summary>Those of every dialect, as releases 0.5.0 to 0.7.0 write them.</summary>
+    Wide,
+
+    /// <summary>Also the <see cref="LenientEntries"/>.</summary>
+    Lenient,
+}
+
 /// <summary>What a field makes of the value that its path has found: its <c>as</c>.</summary>
 internal enum Reading
 {

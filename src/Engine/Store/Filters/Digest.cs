@@ -18,7 +18,7 @@ internal abstract class Digest
     public static Digest? Of(ValueFilter? filter) =>
         filter switch
         {
-            { Entries: { } wanted } => new ComputedEntries(wanted),
+            { Entries: { } wanted } => new ComputedEntries(wanted, filter.IsLenient ? EntrySet.Lenient : EntrySet.Wide),
             { Order: { } order } => new BestRows(new QueryParser(isStored: true).ReadOrder(order.Fields), order),
             { GroupBy: not null } or { Sum: not null } => new GroupSums(
                 new QueryParser(isStored: true).ReadGroupBy(filter.GroupBy),

@@ -11,13 +11,25 @@ namespace GrainDb.Engine.Filters;
 /// <param name="fallbacks">
 /// In a typed dialect, the same for each step that can be missing; null for one for all.
 /// </param>
-internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, byte[][]? fallbacks)
+/// <param name="type">Which other spellings it converts.</param>
+internal sealed class Field(
+    FieldPath path,
+    Reading reading,
+    byte[] fallback,
+    byte[][]? fallbacks,
+    MemberType type = MemberType.None
+)
 {
     private const int CountDigits = 10;
 
     public FieldPath Path => path;
 
     public Reading Reading => reading;
+
+    public MemberType Type => type;
+
+    /// <summary>Whether it can read a value otherwise than release 0.7.0 does.</summary>
+    public bool IsLenient => type != MemberType.None || path.HasGuidKeys;
 
     public bool FollowsRefs => path.Dialect.HasFlag(Dialect.FollowsRefs);
 
@@ -32,20 +44,34 @@ internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, by
 
     public Field In(Dialect dialect, Reading other) => new(path.In(dialect), other, fallback, fallbacks);
 
-    /// <summary>Whether both read the same of every document that has the value.</summary>
-    public bool ReadsLike(Field other) => reading == other.Reading && path.IsSameAs(other.Path);
+    /// <summary>Whether a type applies to a reading. The other readings are those of texts and counts.</summary>
+    public static bool Fits(MemberType type, Reading reading) =>
+        reading == (type == MemberType.Time ? Reading.Time : Reading.Value);
 
-    /// <summary>The JSON that was found, or that stands for it.</summary>
-    public ReadOnlySpan<byte> ValueOf(Finding found) =>
-        !found.Json.IsEmpty ? found.Json
-        : !path.Dialect.HasFlag(Dialect.Typed) ? fallback
-        : found.Gap >= (fallbacks?.Length ?? path.Length) ? []
-        : fallbacks?[found.Gap] ?? fallback;
+    /// <summary>The same field, as lenient as another one.</summary>
+    public Field WithTypeOf(Field other) =>
+        new(other.Path.HasGuidKeys ? path.WithGuidKeys ?? path : path, reading, fallback, fallbacks, other.Type);
+
+    /// <summary>The lenient forms of this field that may read a document otherwise. Mostly there are none.</summary>
+    public Field[] TypedReadingsOf(Document document)
+    {
+        var readings = ConvertingFields(document);
+        if (path.WithGuidKeys is not { } caseless)
+            return readings;
+        var other = new Field(caseless, reading, fallback, fallbacks);
+        return [.. readings, other, .. other.ConvertingFields(document)];
+    }
+
+    /// <summary>Whether both read the same of every document that has the value.</summary>
+    public bool ReadsLike(Field other) => (reading, type) == (other.Reading, other.Type) && path.IsSameAs(other.Path);
+
+    /// <summary>The JSON that was found, or that stands for it, in the usual spelling of its type.</summary>
+    public ReadOnlySpan<byte> ValueOf(Finding found) => Spellings.Normalize(StoredValueOf(found), type);
 
     /// <summary>
     /// A length at which no key is cut. A small letter can have three bytes where its capital has two.
     /// </summary>
-    public int WholeLength(Finding found) => ValueOf(found).Length * 3 / 2;
+    public int WholeLength(Finding found) => (StoredValueOf(found).Length * 3 / 2) + Spellings.MaxGrowth;
 
     /// <summary>Writes the <see cref="SortKey"/> of what the path has found, and returns its length.</summary>
     public int WriteKey(Finding found, int maxLength, Span<byte> key)
@@ -61,6 +87,10 @@ internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, by
     /// <summary>The same for a whole document, and as an entry has it.</summary>
     public int WriteEntryKey(Document document, Span<byte> key) =>
         WriteKey(path.Find(document, document.Root), QueryLimits.EntryFieldLength, key);
+
+    /// <summary>The sort key of a document, which is not cut.</summary>
+    public byte[] WholeKeyOf(Document document) =>
+        SortKey.Of(ValueOf(path.Find(document, document.Root)), reading, int.MaxValue);
 
     /// <summary>The gap can be that of another field, and have a scalar that this one takes as it is.</summary>
     public byte[] KeyOfMissing(Gap gap, int maxLength = QueryLimits.EntryFieldLength)
@@ -100,6 +130,42 @@ internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, by
         if (fallbacks is not null || path.Unset is not [])
             WriteRead(json);
         json.WriteEndObject();
+    }
+
+    private ReadOnlySpan<byte> StoredValueOf(Finding found) =>
+        !found.Json.IsEmpty ? found.Json
+        : !path.Dialect.HasFlag(Dialect.Typed) ? fallback
+        : found.Gap >= (fallbacks?.Length ?? path.Length) ? []
+        : fallbacks?[found.Gap] ?? fallback;
+
+    /// <summary>This field with each type that converts its value, or one of its elements.</summary>
+    private Field[] ConvertingFields(Document document)
+    {
+        if (reading is not (Reading.Value or Reading.Time))
+            return [];
+        var found = path.Find(document, document.Root);
+        var types = path.HasStar ? 0 : ConvertingTypes(found);
+        var array = path.HasStar ? path.ListOf(found.Json) : [];
+        for (var at = 0; JsonWalk.TryNextElement(array, ref at, out var element); )
+            types |= ConvertingTypes(path.FindIn(document, element));
+        return types == 0 ? [] : WithEach(types);
+    }
+
+    private Field[] WithEach(int types) =>
+        [
+            .. Spellings
+                .Types.Where(each => (types & (1 << (int)each)) != 0)
+                .Select(each => new Field(path, reading, fallback, fallbacks, each)),
+        ];
+
+    /// <summary>Returns a bit for each type.</summary>
+    private int ConvertingTypes(Finding found)
+    {
+        var json = StoredValueOf(found);
+        var types = 0;
+        foreach (var each in json is [(byte)'"', ..] ? Spellings.Types : [])
+            types |= Fits(each, reading) && !Spellings.Convert(json, each).IsEmpty ? 1 << (int)each : 0;
+        return types;
     }
 
     private void WriteRead(Utf8JsonWriter json)

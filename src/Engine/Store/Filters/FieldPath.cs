@@ -16,15 +16,16 @@ internal sealed class FieldPath
     /// <summary>The number of steps before <c>[*]</c>; null without it.</summary>
     private readonly int? _star;
 
-    private FieldPath(string text, PathStep[] written, Dialect dialect, byte[][][] unset)
+    private FieldPath(string text, PathStep[] written, Dialect dialect, byte[][][] unset, bool hasGuidKeys = false)
     {
-        (Text, _written, Dialect, Unset) = (text, written, dialect, unset);
+        (Text, _written, Dialect, Unset, HasGuidKeys) = (text, written, dialect, unset, hasGuidKeys);
         var steps = new List<Step>(written.Length);
         foreach (var step in written)
         {
             if (step != PathStep.Star)
             {
-                steps.Add(new(step, dialect.HasFlag(Dialect.IgnoresCase) && !step.IsQuoted));
+                var ignoresCase = step.IsQuoted ? hasGuidKeys && IsGuid(step) : dialect.HasFlag(Dialect.IgnoresCase);
+                steps.Add(new(step, ignoresCase));
                 continue;
             }
 
@@ -44,6 +45,13 @@ internal sealed class FieldPath
     /// <summary>For each step, the scalars that count as missing in a typed dialect. The list can end early.</summary>
     public byte[][][] Unset { get; }
 
+    /// <summary>Whether its quoted GUIDs are keys of dictionaries, which a read takes in any case.</summary>
+    public bool HasGuidKeys { get; }
+
+    /// <summary>The same path with <see cref="HasGuidKeys"/>; null if it has no quoted GUID.</summary>
+    public FieldPath? WithGuidKeys =>
+        Array.Exists(_written, IsGuid) ? field ??= new(Text, _written, Dialect, Unset, hasGuidKeys: true) : null;
+
     public bool HasStar => _star is not null;
 
     /// <summary>The number of its steps, without <c>[*]</c>.</summary>
@@ -60,7 +68,7 @@ internal sealed class FieldPath
 
     public FieldPath In(Dialect dialect) => new(Text, _written, dialect, Unset);
 
-    public FieldPath With(byte[][][] unset) => new(Text, _written, Dialect, unset);
+    public FieldPath With(byte[][][] unset) => new(Text, _written, Dialect, unset, HasGuidKeys);
 
     /// <summary>Whether a deserializer passes over this value of a step, and so keeps the initial one.</summary>
     public bool IsUnset(int step, ReadOnlySpan<byte> json)
@@ -100,6 +108,10 @@ internal sealed class FieldPath
     public bool Hides(ReadOnlySpan<byte> quotedName) =>
         Dialect.HasFlag(Dialect.FollowsRefs)
         && (quotedName.SequenceEqual("\"$id\""u8) || quotedName.SequenceEqual("\"$type\""u8));
+
+    private static bool IsGuid(PathStep step) =>
+        step is { IsQuoted: true, Name.Length: Spellings.GuidLength }
+        && Spellings.IsGuid(Encoding.UTF8.GetBytes(step.Name));
 
     private Finding Walk(Document document, ReadOnlySpan<byte> json, int first, int end)
     {

@@ -3,16 +3,18 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
+using GrainDb.Interfaces.Values;
+using GrainDb.Shared;
 
 namespace GrainDb.Engine.Filters;
 
 /// <summary>
 /// The entries that an index has for a value (docs/formats/indexes.md). A wide index has those of all dialects, which
-/// for most values are the same. Release 0.4.0 wrote only those of its own.
+/// for most values are the same. Release 0.4.0 wrote only those of its own, and 0.7.0 no lenient ones.
 /// </summary>
 internal sealed class IndexLayout(IndexDefinition definition)
 {
-    /// <summary>The first byte of all entries.</summary>
+    /// <summary>The first byte of all entries but the <see cref="LenientEntries"/>.</summary>
     public const byte EntryMark = 1;
 
     /// <summary>Stands in an entry for all elements of an array that is too long. No sort key begins so.</summary>
@@ -50,6 +52,8 @@ internal sealed class IndexLayout(IndexDefinition definition)
                 ),
         ];
 
+    private EntryFields[] AfterRelease040 => field ??= [.. Variants.Where(each => each.Dialect != Dialect.Of040)];
+
     /// <summary>The length of an entry's mark and its first fields.</summary>
     public static int LengthOf(ReadOnlySpan<byte> entry, int fields)
     {
@@ -86,12 +90,31 @@ internal sealed class IndexLayout(IndexDefinition definition)
         prefix.StartsWith(definition.Prefix) && suffix.EndsWith(definition.Suffix);
 
     /// <summary>The entries of a row, each once and in their order. A missing row has none.</summary>
-    public byte[][] EntriesOf(ScanItem? row, bool isWide = true) =>
-        row is { } found && Condition.Always.Matches(found.ContentType, found.Value.Span)
-            ? EntriesOf(found.Key.Span, found.Value.Span, isWide)
-            : [];
+    public byte[][] EntriesOf(ScanItem? row, EntrySet set) =>
+        row is { } found ? EntriesOf(found.Key.Span, found.ContentType, found.Value.Span, set) : [];
 
-    /// <summary>The same for a document that is known to be valid.</summary>
+    /// <inheritdoc cref="EntriesOf(ScanItem?, EntrySet)"/>
+    /// <param name="onlyLenient">Whether to leave out the entries of a wide index.</param>
+    public byte[][] EntriesOf(
+        ReadOnlySpan<byte> key,
+        string contentType,
+        ReadOnlySpan<byte> value,
+        EntrySet set,
+        bool onlyLenient = false
+    )
+    {
+        var isPlain = StoredJson.IsMediaType(contentType) && StoredJson.IsDocument(value);
+        var entries = isPlain && !onlyLenient ? EntriesOf(key, value, isWide: set != EntrySet.Narrow) : [];
+        if (set != EntrySet.Lenient)
+            return entries;
+        var json = JsonEncoding.ToUtf8(value);
+        if (!isPlain && !StoredJson.IsDocument(json, StoredJson.MaxLenientDepth))
+            return [];
+        var lenient = LenientEntries.Of(AfterRelease040, key, json, isPlain);
+        return lenient is [] ? entries : [.. entries, .. lenient];
+    }
+
+    /// <summary>The same without the lenient entries, for plain JSON that is known to be valid.</summary>
     public byte[][] EntriesOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isWide = true)
     {
         var document = new Document(value, followsRefs: isWide);

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Text;
-using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Filters;
 
@@ -13,6 +12,9 @@ namespace GrainDb.Engine.Filters;
 /// </summary>
 internal static class JsonWalk
 {
+    /// <summary>Both serializers read no deeper value, unless they are told to.</summary>
+    private const int MaxDepthOfRefs = 64;
+
     public static ReadOnlySpan<byte> Root(ReadOnlySpan<byte> document)
     {
         var (start, end) = (SkipSpace(document, 0), document.Length);
@@ -96,8 +98,8 @@ internal static class JsonWalk
         {
             var start = at + next;
             at = json[start] == '"' ? EndOfString(json, start) : start + 1;
-            if (open.Count > StoredJson.MaxDepth)
-                return []; // no query sees such a value, and each of its levels could cost a walk
+            if (open.Count > MaxDepthOfRefs)
+                return []; // each of its levels could cost a walk
             if (json[start] == '{')
                 open.Push((start, null));
             else if (json[start] == '}' && open.TryPop(out var closed) && closed.Id is not null)

@@ -8,16 +8,20 @@ namespace GrainDb.Engine.Filters;
 /// Reads the parts of one query or index from valid JSON. It refuses wrong ones with a <see cref="GrainDbException"/>.
 /// </summary>
 /// <param name="isStored">Whether a node has accepted the JSON before, perhaps one of an earlier release.</param>
-internal sealed class QueryParser(bool isStored = false)
+/// <param name="isLenient">Whether the fields of a new query may have types.</param>
+internal sealed class QueryParser(bool isStored = false, bool isLenient = false)
 {
     private static readonly Dictionary<string, TestKind> Operators = ByName(Enum.GetValues<TestKind>());
     private static readonly Dictionary<string, Reading> Readings = ByName(Enum.GetValues<Reading>()[1..^1]),
         OfLists = ByName([Reading.Pairs]),
         OfSums = ByName([Reading.Count]);
 
+    private static readonly Dictionary<string, MemberType> Types = ByName(Spellings.Types);
+
     private static readonly string[] Connectives = ["and", "or", "not"];
     private static readonly string[] OfField = ["path", "as", "default", "read"];
     private static readonly string[] OfRead = ["ignoreCase", "refs", "defaults", "unset"];
+    private static readonly string[] OfLenientRead = [.. OfRead, "type", "guidKeys"];
     private static readonly string[] OfAny = ["path", "as", "read", "any"];
     private static readonly string[] OfOrder = [.. OfField, "descending", "ranks"];
     private static readonly string[] OfCondition = [.. OfField, .. Operators.Keys, "any", .. Connectives];
@@ -127,20 +131,22 @@ internal sealed class QueryParser(bool isStored = false)
         [
             .. members
                 .Where(member => Operators.ContainsKey(member.Key))
-                .Select(member => ReadTest(Operators[member.Key], member.Value, field.Reading)),
+                .Select(member => ReadTest(Operators[member.Key], member.Value, field)),
         ];
         return tests is []
             ? throw part.Wrong($"needs one of {string.Join(", ", Operators.Keys)}, any")
             : new(field, tests);
     }
 
-    private static FieldTest ReadTest(TestKind kind, QueryPart operand, Reading reading)
+    private static FieldTest ReadTest(TestKind kind, QueryPart operand, Field field)
     {
+        var reading = field.Reading;
         var isOfText = kind is TestKind.StartsWith or TestKind.Contains or TestKind.EndsWith;
         var problem = (kind, operand.Json.ValueKind) switch
         {
             (TestKind.Eq or TestKind.Ne or TestKind.In, _) => null,
             _ when isOfText && reading is Reading.Time or Reading.Count => "cannot be combined with a time or a count",
+            _ when isOfText && field.Type != MemberType.None => "cannot be combined with a type",
             (_, not JsonValueKind.String) when isOfText => "must be a string",
             (TestKind.Contains, _) when JsonWalk.Text(operand.Raw).Length > QueryLimits.MaxSearchedBytes =>
                 $"has more than {QueryLimits.MaxSearchedBytes} bytes, which is the limit",
@@ -152,7 +158,7 @@ internal sealed class QueryParser(bool isStored = false)
         var operands = kind == TestKind.In ? operand.AsList(QueryLimits.MaxListValues) : [operand];
         return new(
             kind,
-            Array.ConvertAll(operands, each => ReadScalar(each, reading)),
+            Array.ConvertAll(operands, each => Spellings.Normalize(ReadScalar(each, reading), field.Type).ToArray()),
             reading is Reading.Time or Reading.Caseless ? reading : Reading.Value
         );
     }
@@ -173,18 +179,29 @@ internal sealed class QueryParser(bool isStored = false)
         var reading = Reading.Value;
         if (members.TryGetValue("as", out var type) && !readings.TryGetValue(type.AsText(), out reading))
             throw type.Wrong($"can only be \"{string.Join("\" or \"", readings.Keys)}\"");
-        var read = members.TryGetValue("read", out var given) ? given.AsObject(OfRead) : null;
+        var ofRead = isStored || isLenient ? OfLenientRead : OfRead;
+        var read = members.TryGetValue("read", out var given) ? given.AsObject(ofRead) : null;
         var path = ReadPath(text, read);
         if (read is not null && read.TryGetValue("unset", out var unset))
             path = path.With(Array.ConvertAll(unset.AsList(path.Length), ReadUnset));
+        if (read is not null && IsSet(read, "guidKeys"))
+            path = path.WithGuidKeys ?? path;
         return new(
             path,
             reading,
             members.TryGetValue("default", out var fallback) ? ReadDefault(fallback, reading) : [],
             read is not null && read.TryGetValue("defaults", out var list)
                 ? Array.ConvertAll(list.AsList(path.Length), each => ReadDefault(each, reading))
-                : null
+                : null,
+            read is not null && read.TryGetValue("type", out var member) ? ReadType(member, reading) : MemberType.None
         );
+    }
+
+    private static MemberType ReadType(QueryPart part, Reading reading)
+    {
+        if (!Types.TryGetValue(part.AsText(), out var type))
+            throw part.Wrong($"can only be \"{string.Join("\" or \"", Types.Keys)}\"");
+        return Field.Fits(type, reading) ? type : MemberType.None;
     }
 
     private FieldPath ReadPath(QueryPart path, Dictionary<string, QueryPart>? read)

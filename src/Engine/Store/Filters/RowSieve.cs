@@ -3,6 +3,7 @@ using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Values;
+using GrainDb.Shared;
 
 namespace GrainDb.Engine.Filters;
 
@@ -50,7 +51,11 @@ internal sealed class RowSieve
         if (!hasPrefix || !userKey.EndsWith(_filter.Suffix))
             return false;
         var (contentType, value) = StoredValue.Read(row.Version.Value);
-        return Takes(userKey, contentType, value.Span);
+        if (_digest is not ComputedEntries entries)
+            return Takes(userKey, contentType, value.Span);
+        HasRefused = entries.Consider(userKey, contentType, value.Span) && !entries.TryKeep();
+        _examined += HasRefused ? 0 : 1;
+        return false;
     }
 
     public static ScanItem WithoutValue(ScanItem row) =>
@@ -73,13 +78,18 @@ internal sealed class RowSieve
 
     private bool Takes(ReadOnlySpan<byte> key, string contentType, ReadOnlySpan<byte> value)
     {
-        var isJson = StoredJson.IsMediaType(contentType) && LooksLikeJson(value);
+        var isLenient = _filter.IsLenient;
+        value = isLenient ? JsonEncoding.ToUtf8(value) : value;
+        var isJson = (isLenient || StoredJson.IsMediaType(contentType)) && LooksLikeJson(value);
         var matches = isJson && _where.Holds(value);
 
         // A match that an order has no use for still counts towards its limit, but is not worth a validation.
         var isKept = matches && _digest?.Consider(key, value) != false;
         if (isKept)
-            isKept = matches = isJson = StoredJson.IsDocument(value);
+            isKept =
+                matches =
+                isJson =
+                    StoredJson.IsDocument(value, isLenient ? StoredJson.MaxLenientDepth : StoredJson.MaxDepth);
         if (isKept && _digest?.TryKeep() == false)
         {
             HasRefused = true;

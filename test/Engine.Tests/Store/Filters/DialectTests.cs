@@ -106,14 +106,26 @@ public sealed class DialectTests
     [InlineData("3", "61")]
     [InlineData("4")]
     [InlineData("5", "61")]
-    public void The_row_of_progress_keeps_its_format(string state, string key = "")
+    [InlineData("6", "800361")]
+    [InlineData("7", "000161")]
+    [InlineData("8", "0002")]
+    public void The_row_of_progress_keeps_its_format(string state, string rest = "")
     {
-        var bytes = Convert.FromHexString($"0{state}{new string('1', 32)}{key}");
+        var bytes = Convert.FromHexString($"0{state}{new string('1', 32)}{rest}");
 
         var row = ProgressRow.Decode(bytes);
 
         Assert.Equal(bytes, row.Encode());
-        Assert.Equal((state is "1" or "3", state is "3" or "4"), (row.Built is not null, row.IsWideAt("a"u8)));
+        Assert.Equal(state is "1" or "3" or "7", row.Built is not null);
+        Assert.Equal(
+            state switch
+            {
+                "1" or "2" or "5" => EntrySet.Narrow,
+                "3" or "4" or "6" => EntrySet.Wide,
+                _ => EntrySet.Lenient,
+            },
+            row.EntriesAt("a"u8)
+        );
     }
 
     private static byte[] Bytes(string json) => Encoding.UTF8.GetBytes(json.Replace('\'', '"'));

@@ -54,7 +54,14 @@ public sealed class FilterTests
                 {
                     var found = plan.Sources.SelectMany(sources =>
                         wanted
-                            .Select(key => (Key: key, Position: plan.PositionOf(Bytes(key), documents[key])))
+                            .Select(key =>
+                                (
+                                    Key: key,
+                                    Position: plan.PositionOf(
+                                        new(Bytes(key), default, QueriedKeys.Json, documents[key])
+                                    )
+                                )
+                            )
                             .Where(row =>
                                 plan.Index.Layout.EntriesOf(Bytes(row.Key), documents[row.Key], plan.NeedsWideIndex)
                                     .Any(entry => sources.Exists(source => Gives(source, entry, row.Position)))
