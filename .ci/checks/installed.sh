@@ -210,7 +210,9 @@ confine_aspire
 take_port
 house=http://localhost:$port
 blocks GrainDb.Aspire.Hosting xml 'text ~ /Hosting.AppHost/' >AppHost/AppHost.csproj
-blocks GrainDb.Aspire.Hosting csharp 'text ~ /DistributedApplication/' | sed "s/5001/$port/" >AppHost/Program.cs
+# The second run must find the states even without WithServiceId.
+blocks GrainDb.Aspire.Hosting csharp 'text ~ /DistributedApplication/' |
+    sed "s/5001/$port/; /WithServiceId/d" >AppHost/Program.cs
 blocks GrainDb.Aspire.Hosting xml 'text ~ /Sdk.Web/' >Silo/Silo.csproj
 blocks GrainDb.Aspire.Hosting csharp 'text ~ /WebApplication/' >Silo/Program.cs
 type_in GrainDb.Aspire.Hosting dotnet

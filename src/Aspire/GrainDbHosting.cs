@@ -36,6 +36,13 @@ public static class GrainDbHosting
             );
         }
 
+        builder.Eventing.Subscribe<BeforeStartEvent>(
+            (start, _) =>
+            {
+                LastingServiceId.AddTo(start.Model, builder.Configuration);
+                return Task.CompletedTask;
+            }
+        );
         var path = program is null
             ? ServerProgram.FindInstalled()
             : ServerProgram.FindAt(Path.GetFullPath(program, builder.AppHostDirectory));
