@@ -34,6 +34,9 @@ internal sealed class StepRunner(
         };
         try
         {
+            var kind = new StepKind(step.Service, step.Action, step.IsTransactional);
+            if (await records.CheckKindAsync(call, kind, cancellationToken) is { } refused)
+                return refused;
             return step.IsTransactional
                 ? await TransactAsync(step, call, context)
                 : await records.BeginAsync(call, cancellationToken) ?? await CallAsync(step, call, context);

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Grains.Sagas;
@@ -53,6 +54,24 @@ public sealed class StepDeploymentTests
         await DeployAsync(cluster, new Bank().AddTo);
         foreach (var id in new[] { "no-action", "no-service" })
             Assert.Equal("completed", (await sagas.EndAsync(0, id)).Summary.Status);
+    }
+
+    [Fact, OnlyInCi]
+    public async Task An_action_that_has_changed_its_kind_is_not_called_and_its_saga_says_why()
+    {
+        await using var cluster = await StartAsync();
+        var sagas = new SagaClient(cluster);
+        await sagas.DefineAsync("pay", Definition);
+        foreach (var id in new[] { "before", "after" })
+            Assert.Null((await sagas.StartAsync(0, id, "pay", Input)).Failure);
+        Assert.Null((await sagas.ActAsync(0, "before", SagaCommandKind.Signal, "go", "true")).Failure);
+        Assert.Equal("completed", (await sagas.EndAsync(0, "before")).Summary.Status);
+
+        await DeployAsync(cluster, silo => silo.AddSagaStep<ExternalCharge>("bank", "charge", "refund"));
+        Assert.Null((await sagas.ActAsync(0, "after", SagaCommandKind.Signal, "go", "true")).Failure);
+
+        var saga = await sagas.UntilAsync(0, "after", "stuckForward");
+        Assert.Contains("has been transactional", saga.Summary.Reason, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -116,6 +135,13 @@ public sealed class StepDeploymentTests
         _version = version;
         await cluster.KillAsync(cluster.Nodes[0]);
         await cluster.RestartAsync(cluster.Nodes[0]);
+    }
+
+    private sealed class ExternalCharge : ExternalStep<JsonElement, int>
+    {
+        public override Task<int> DoAsync(JsonElement input, StepContext context) => Task.FromResult(1);
+
+        public override Task UndoAsync(JsonElement input, StepContext context) => Task.CompletedTask;
     }
 
     private sealed class BareSilo : ISiloBuilder

@@ -65,6 +65,24 @@ internal sealed class Participant(SystemTransactions transactions, TimeProvider 
         );
     }
 
+    /// <summary>Stores the kind of an action, or compares it with the stored one.</summary>
+    public Task<SagaCallResult> RequireKindAsync(
+        KeyspaceRows keyspace,
+        SagaCall call,
+        StepKind kind,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(
+            keyspace,
+            call,
+            isOptimistic: false,
+            waitsForRegion: false,
+            [kind.Key],
+            [kind.Key],
+            rows => kind.Decide(keyspace, rows),
+            cancellationToken
+        );
+
     /// <summary>Records that a person settled a step.</summary>
     /// <returns>Null once the record is durable, otherwise the reason why not.</returns>
     public async Task<string?> SettleAsync(

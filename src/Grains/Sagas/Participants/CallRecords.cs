@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Participants;
@@ -15,7 +16,23 @@ namespace GrainDb.Grains.Sagas.Participants;
 /// </summary>
 internal sealed class CallRecords(Participant participant, SagaHomes homes)
 {
+    private readonly ConcurrentDictionary<(string Keyspace, StepKind Kind), bool> _confirmedKinds = [];
+
     public EffectKeys KeysOf(SagaCall call) => new(RowsOf(call.Saga), call.Saga, call.Step);
+
+    /// <summary>Checks that an action has kept its kind. Only its first call on this node reads the database.</summary>
+    /// <returns>The call's answer; null if the step's class may be called.</returns>
+    public async Task<SagaCallResult?> CheckKindAsync(SagaCall call, StepKind kind, CancellationToken cancellationToken)
+    {
+        var rows = RowsOf(call.Saga);
+        if (_confirmedKinds.ContainsKey((rows.Name, kind)))
+            return null;
+        var result = await participant.RequireKindAsync(rows, call, kind, cancellationToken);
+        if (result.Status != SagaCallStatus.Completed)
+            return result;
+        _confirmedKinds[(rows.Name, kind)] = true;
+        return null;
+    }
 
     /// <summary>Reads the records of a step before a call of an external service.</summary>
     /// <returns>The recorded answer; null if the service must be called.</returns>
