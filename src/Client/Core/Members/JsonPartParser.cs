@@ -133,7 +133,8 @@ internal sealed class JsonPartParser(ReadOnlyMemory<byte> json, bool hasRefs)
         else if (target.Within is not null)
             throw new NotSupportedException(
                 $"The class lacks the stored member '{target.Within}', which has an object that another member "
-                    + "shares. A read has not found that object, so the write would erase it. Add the member to the class."
+                    + "shares. A read has not found that object, so the write would erase it. "
+                    + "Add the member to the class."
             );
         else if (target.Part is { UnknownName: { } unknown, Text.IsEmpty: false })
             part.NoteUnknown(unknown); // unless it refers to an object around it, which is found by its own place

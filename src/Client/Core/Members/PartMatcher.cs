@@ -162,7 +162,7 @@ internal sealed class PartMatcher
             throw CannotFind(doubtful, "An element of a list may have changed. It");
     }
 
-    /// <summary>Some of these elements are gone, and the class cannot tell which. That must make no difference.</summary>
+    /// <summary>The class cannot tell which of these elements are gone, so that must make no difference.</summary>
     private static void RequireAlike(List<JsonPart> equal)
     {
         if (equal.Find(element => element.UnknownName is not null) is not { } marked)

@@ -17,7 +17,7 @@ internal static class UnknownMembers
     /// <param name="isSibling">
     /// Whether <paramref name="written"/> has the unknown members of other stored values, which must agree with these.
     /// </param>
-    /// <returns><paramref name="written"/> itself if nothing is unknown, which takes one pass over the stored.</returns>
+    /// <returns><paramref name="written"/> itself if nothing is unknown.</returns>
     /// <exception cref="NotSupportedException">It cannot tell where a member belongs. The message names it.</exception>
     public static ReadOnlyMemory<byte> Carry(
         ReadOnlyMemory<byte> stored,
@@ -43,7 +43,9 @@ internal static class UnknownMembers
         return JsonPartWriter.WriteMerged(changed, isSibling);
     }
 
-    /// <summary>Whether <see cref="Carry"/> can have work with a value. The usual answer is no, so this builds nothing.</summary>
+    /// <summary>
+    /// Whether a value may have unknown members. The usual answer is no, so this takes one pass and builds nothing.
+    /// </summary>
     public static bool MayBeIn(ReadOnlyMemory<byte> stored, MemberContract contract)
     {
         if (!contract.CanHaveMembers)

@@ -15,7 +15,10 @@ internal readonly record struct KeyLifetime(bool Expires, bool HasLease)
     public static bool IsChosen(TimeSpan? ttl, string? lease) =>
         lease is not null || (ttl is not null && ttl != Ttl.Keep);
 
-    /// <summary>The <c>ttl</c> for the put of <c>UpdateAsync</c>, whose own is for a key that has no expiry to keep.</summary>
+    /// <summary>
+    /// The <c>ttl</c> for the put of <c>UpdateAsync</c>. The caller's time is meant for a new key, so of existing keys
+    /// it applies only to one that leaves its lease.
+    /// </summary>
     public TimeSpan? TtlOfUpdate(TimeSpan? ttl, string? lease) =>
         (Expires, HasLease) switch
         {

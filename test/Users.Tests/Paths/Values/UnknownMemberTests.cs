@@ -36,7 +36,8 @@ public sealed partial class UnknownMemberTests
     public void Ignored_computed_converted_and_omitted_members_are_known()
     {
         const string Stored =
-            "{'gone':1,'goneField':1,'setOnly':1,'computed':{'x':1},'converted':{'x':1},'any':{'x':1},'optional':'a','x':1}";
+            "{'gone':1,'goneField':1,'setOnly':1,'computed':{'x':1},'converted':{'x':1},"
+            + "'any':{'x':1},'optional':'a','x':1}";
 
         Assert.Equal(
             "{'computed':{'text':'c'},'converted':{},'any':{},'x':1}",
