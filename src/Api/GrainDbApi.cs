@@ -121,6 +121,7 @@ public static class GrainDbApi
     public static WebApplication MapGrainDbApi(this WebApplication app)
     {
         ExplainRejections(app.Services);
+        app.UseMiddleware<RequestSpans>();
         app.UseMiddleware<SocketThreadMiddleware>();
         app.UseMiddleware<ProblemMiddleware>();
         app.UseMiddleware<KeyPathMiddleware>();

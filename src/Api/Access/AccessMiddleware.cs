@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Text;
 using GrainDb.Api.Errors;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -30,7 +31,7 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
         // Without a route the answer is 404 or 405, which every key may get.
         var permission = context.GetEndpoint() is RouteEndpoint route
             ? route.Metadata.GetMetadata<Permission>()
-            : Permission.ScopedReader;
+            : Permission.AnyKey;
         if (permission is { IsOpen: true })
         {
             await next(context);
@@ -78,7 +79,7 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
     {
         if (permission is null)
             return Failure.NotApplied(ErrorCode.Forbidden, "This route has no role, so no API key can use it.");
-        if (permission.AllowsRepetition)
+        if (permission.AllowsRepetition && caller.Key.Role >= Role.Reader)
             return caller.TakeFromRate();
         if (caller.Key.Role < permission.Role)
             return Failure.NotApplied(

@@ -9,6 +9,7 @@ namespace GrainDb.Api.Access;
 /// <param name="Role">The lowest role.</param>
 internal sealed record Permission(Role Role)
 {
+    public static readonly Permission Monitor = new(Role.Monitor);
     public static readonly Permission Reader = new(Role.Reader);
     public static readonly Permission Writer = new(Role.Writer);
     public static readonly Permission Operator = new(Role.Operator);
@@ -16,9 +17,10 @@ internal sealed record Permission(Role Role)
     public static readonly Permission ScopedReader = Reader with { AdmitsScopes = true };
     public static readonly Permission ScopedWriter = Writer with { AdmitsScopes = true };
     public static readonly Permission LeaseHolder = ScopedWriter with { KeepsLeases = true };
+    public static readonly Permission AnyKey = Monitor with { AdmitsScopes = true };
 
     /// <summary>For pages that are the same in every database.</summary>
-    public static readonly Permission Manual = ScopedReader with { IsPage = true };
+    public static readonly Permission Manual = AnyKey with { IsPage = true };
 
     public static readonly Permission Probe = Manual with { IsProbe = true, AdmitsStaleKeys = true };
 
@@ -53,7 +55,7 @@ internal sealed record Permission(Role Role)
     public bool IsOpen { get; init; }
 
     /// <summary>
-    /// Whether keys that it does not admit reach the handler too, to repeat what is done already. The handler must
+    /// Whether readers and writers reach the handler too, to repeat what is done already. The handler must
     /// change nothing for them (<see cref="Repetition"/>).
     /// </summary>
     public bool AllowsRepetition { get; init; }

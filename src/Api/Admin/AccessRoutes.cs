@@ -63,7 +63,7 @@ internal static class AccessRoutes
             .WithAnswer(StatusCodes.Status200OK, "A page of entries.", typeof(AuditPage));
         routes
             .MapGet("/v1/whoami", CallerApi.Get)
-            .Needs(Permission.ScopedReader)
+            .Needs(Permission.AnyKey)
             .WithTags("Access")
             .WithName("getCaller")
             .WithSummary("Get your own role and scopes")

@@ -20,11 +20,11 @@ internal static class ApiKeyBinder
             || !Enum.IsDefined(role)
             || Permission.NameOf(role) != body.Role
         )
-            throw BadInput.Request("role must be reader, writer, operator or admin.");
-        if (body.Keyspaces is not null && role > Role.Writer)
+            throw BadInput.Request("role must be monitor, reader, writer, operator or admin.");
+        if (body.Keyspaces is not null && role is not (Role.Reader or Role.Writer))
             throw BadInput.Request(
                 "Only readers and writers can be limited to keyspaces, "
-                    + $"because an {body.Role} acts on the whole cluster."
+                    + $"because the role {body.Role} is for the whole cluster."
             );
         if (body.Keyspaces is { Count: 0 or > MaxScopes })
             throw BadInput.Request(

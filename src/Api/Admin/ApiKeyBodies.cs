@@ -16,7 +16,7 @@ internal sealed record ApiKeyBody
     [Required]
     public string? Name { get; init; }
 
-    [Description("Required: reader, writer, operator or admin. Each role includes those before it.")]
+    [Description("Required: monitor, reader, writer, operator or admin. Each role includes those before it.")]
     [Required]
     [ClosedSet(typeof(Role))]
     public string? Role { get; init; }

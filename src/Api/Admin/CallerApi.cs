@@ -10,7 +10,7 @@ namespace GrainDb.Api.Admin;
 internal sealed record CallerView(
     [property: Description("Name of the API key; null if this node requires no keys.")] string? Name,
     [property: Description(
-        "reader, writer, operator or admin. If this node requires no keys, every caller is an admin."
+        "monitor, reader, writer, operator or admin. If this node requires no keys, every caller is an admin."
     )]
     [property: ClosedSet(typeof(Role))]
         string Role,

@@ -3,7 +3,7 @@
 import { h, patch } from './base/dom.js';
 import { forgetSources, freshness, paint, startPainting } from './base/live.js';
 import { currentRoute, link } from './base/route.js';
-import { caller, needsSignIn, seesCluster, signIn, signInProblem, signOut, watchCaller } from './base/session.js';
+import { caller, may, needsSignIn, seesCluster, signIn, signInProblem, signOut, watchCaller } from './base/session.js';
 import { button, empty, field, form, loaded, problem, text } from './base/widgets.js';
 import { overviewPage } from './cluster/overview.js';
 import { rangesPage } from './cluster/ranges.js';
@@ -35,6 +35,8 @@ function render() {
             null,
             loaded(source, () => null),
         );
+    if (!may('reader'))
+        return show('Console', navigation([]), empty('The console needs an API key with the role reader.'));
     const route = currentRoute();
     const pages = PAGES.filter(page => page.admitsScopes || seesCluster());
     const page = route.page ? pages.find(page => page.name === route.page) : pages[0];

@@ -11,7 +11,7 @@ internal sealed class CreateKeyVerb : Verb
     private readonly Option<string> _role = new("--role")
     {
         HelpName = "ROLE",
-        Description = "reader, writer, operator or admin.",
+        Description = "monitor, reader, writer, operator or admin.",
         Required = true,
     };
     private readonly Option<string[]> _scopes = new("--scope")

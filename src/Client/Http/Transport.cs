@@ -31,7 +31,7 @@ internal sealed class Transport : IDisposable
 
     public Transport(GrainDbClientOptions options, HttpMessageHandler handler, TimeProvider time)
     {
-        _http = new HttpClient(handler) { Timeout = System.Threading.Timeout.InfiniteTimeSpan };
+        _http = new HttpClient(TraceHeaders.Around(handler)) { Timeout = System.Threading.Timeout.InfiniteTimeSpan };
         _endpoints = new(options.Endpoints, time, options.ShareRequests ? each => new(each, _http, time) : null);
         if (!string.IsNullOrEmpty(options.ApiKey))
             _http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", $"Bearer {options.ApiKey}");

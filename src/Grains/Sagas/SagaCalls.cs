@@ -40,7 +40,7 @@ internal sealed class SagaCalls(
         SagaInstruments.Called(step, call.IsUndo, result.Status, time.GetElapsedTime(started));
         activity?.SetTag("graindb.saga.result", SagaJson.NameOf(result.Status));
         if (result.Status != SagaCallStatus.Completed)
-            activity?.SetStatus(ActivityStatusCode.Error, result.Reason);
+            activity?.SetStatus(ActivityStatusCode.Error);
         return result;
     }
 
@@ -108,6 +108,7 @@ internal sealed class SagaCalls(
         }
     }
 
+    /// <summary>A span has neither the saga's id nor a service's reason, because both can be a user's data.</summary>
     private static Activity? Begin(SagaState state, SagaAction.Call call, string action)
     {
         if (!ActivityContext.TryParse(state.TraceParent, traceState: null, isRemote: true, out var parent))
@@ -117,7 +118,6 @@ internal sealed class SagaCalls(
             ActivityKind.Internal,
             parent
         );
-        activity?.SetTag("graindb.saga.id", state.Id);
         activity?.SetTag("graindb.saga.definition", $"{state.Definition.Name}/{state.Definition.Version}");
         activity?.SetTag("graindb.saga.step", call.Step.Step.Name);
         activity?.SetTag("graindb.saga.service", call.Step.Step.Service);

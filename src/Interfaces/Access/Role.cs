@@ -3,6 +3,9 @@ namespace GrainDb.Interfaces.Access;
 /// <summary>What an API key permits. Each role includes those before it.</summary>
 internal enum Role
 {
+    /// <summary>Reads metrics and health, and no data. Nodes of 0.7.0 cannot read a key with this role.</summary>
+    Monitor = -1,
+
     /// <summary>Reads data and the state of the cluster.</summary>
     Reader,
 

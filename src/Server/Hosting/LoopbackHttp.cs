@@ -32,8 +32,8 @@ internal sealed class LoopbackHttp : IHostedLifecycleService, IAsyncDisposable, 
         builder.Services.AddHostFiltering(filter => filter.AllowedHosts = ["localhost", "127.0.0.1"]);
         NodeApi.Add(builder.Services, node);
         _application = builder.Build();
+        NodeApi.Map(_application); // first, because it takes the URL out of the span of every request
         _application.UseHostFiltering();
-        NodeApi.Map(_application);
         _start = new(() => _application.StartAsync(CancellationToken.None));
     }
 

@@ -96,7 +96,7 @@ internal static class HttpHosting
             .MapPrometheusScrapingEndpoint("/metrics")
             .WithMetadata(new HttpMethodMetadata([HttpMethods.Get]))
             .WithCacheControl(Caching.NotStored)
-            .Needs(Permission.Reader with { IsPage = true, AdmitsStaleKeys = true });
+            .Needs(Permission.Monitor with { IsPage = true, AdmitsStaleKeys = true });
         application
             .MapScalarApiReference("/docs", scalar =>
             {

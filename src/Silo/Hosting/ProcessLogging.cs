@@ -37,6 +37,9 @@ internal static class ProcessLogging
         // At every start Orleans' watchdog reports the uptime of the machine as a stall, because it begins to measure
         // at zero.
         logging.AddFilter("Orleans.Runtime.Watchdog", LogLevel.Error);
+
+        // Below Warning, ASP.NET logs URLs, which have keys and the ids of leases. A lower Default must not let them out.
+        logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
         logging.AddConfiguration(configuration.GetSection("Logging"));
         if (options.LogFormat == LogFormat.Json)
             logging.AddJsonConsole(format => (format.UseUtcTimestamp, format.TimestampFormat) = (true, "O"));

@@ -58,6 +58,7 @@ internal static class ProcessTelemetry
                 tracing
                     .AddAspNetCoreInstrumentation()
                     .AddSource("Microsoft.Orleans.Application", "Microsoft.Orleans.Lifecycle", GrainDb)
+                    .AddProcessor<SpanFilter>()
                     .AddOtlpExporter(exporter => Configure(exporter, settings, "TRACES"))
             );
         }

@@ -11,15 +11,13 @@ internal sealed class RequestActivities : IObserver<KeyValuePair<string, object?
     private const string Category = "Microsoft.AspNetCore.Hosting.Diagnostics";
     private const string Request = "Microsoft.AspNetCore.Hosting.HttpRequestIn";
 
-    /// <summary>The log stays on if the operator has set its level, or scopes.</summary>
+    /// <summary>
+    /// This log and its scopes have the URLs, and with them keys. So it stays on only if the operator has asked
+    /// ASP.NET for its requests.
+    /// </summary>
     public static void Filter(ILoggingBuilder logging, IConfiguration configuration)
     {
-        var settings = configuration.GetSection("Logging").AsEnumerable();
-        if (
-            !settings.Any(setting =>
-                setting.Value is not null && Concerns(ConfigurationPath.GetSectionKey(setting.Key))
-            )
-        )
+        if (!configuration.GetSection("Logging:LogLevel").GetChildren().Any(AsksForRequests))
             logging.AddFilter(Category, LogLevel.None);
     }
 
@@ -34,8 +32,9 @@ internal sealed class RequestActivities : IObserver<KeyValuePair<string, object?
 
     public void OnCompleted() { }
 
-    private static bool Concerns(string key) =>
-        key.Equals("Default", StringComparison.OrdinalIgnoreCase)
-        || key.Equals("IncludeScopes", StringComparison.OrdinalIgnoreCase)
-        || Category.StartsWith(key.TrimEnd('*'), StringComparison.OrdinalIgnoreCase);
+    private static bool AsksForRequests(IConfigurationSection level) =>
+        level.Key.StartsWith("Microsoft.AspNetCore", StringComparison.OrdinalIgnoreCase)
+        && Category.StartsWith(level.Key.TrimEnd('*'), StringComparison.OrdinalIgnoreCase)
+        && Enum.TryParse<LogLevel>(level.Value, ignoreCase: true, out var least)
+        && least <= LogLevel.Information;
 }

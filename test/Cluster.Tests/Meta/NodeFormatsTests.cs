@@ -2,6 +2,9 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
+using GrainDb.Grains.Access;
+using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ring;
 
@@ -30,6 +33,15 @@ public sealed class NodeFormatsTests
         Assert.True(InUse(Today).AllNodesKnow(NodeRow.FormatOf080));
         Assert.False(InUse(Today, Last).AllNodesKnow(NodeRow.FormatOf080));
         Assert.False(InUse(Today, Earlier).AllNodesKnow(NodeRow.FormatOf080));
+    }
+
+    [Fact]
+    public void A_key_for_monitoring_waits_until_all_nodes_can_read_its_role()
+    {
+        ApiKeyStore.RequireKnownRole(InUse(Today), Role.Monitor);
+        ApiKeyStore.RequireKnownRole(InUse(Today, Last), Role.Reader);
+
+        Assert.Throws<GrainDbException>(() => ApiKeyStore.RequireKnownRole(InUse(Today, Last), Role.Monitor));
     }
 
     [Fact]

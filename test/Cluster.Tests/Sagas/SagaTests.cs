@@ -485,7 +485,9 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         await _client.StartAsync(0, "traced", "four");
         await _client.EndAsync(1, "traced");
 
-        var traced = attempts.Where(activity => Equals(activity.GetTagItem("graindb.saga.id"), "traced")).ToList();
+        var traced = attempts.Where(activity => activity.TraceId == request.TraceId).ToList();
+        Assert.All(traced, activity => Assert.Null(activity.StatusDescription));
+        Assert.DoesNotContain("traced", traced.SelectMany(activity => activity.Tags).Select(tag => tag.Value));
         Assert.Equal(5, traced.Count);
         Assert.All(traced, activity =>
             Assert.Equal((request.TraceId, request.SpanId), (activity.TraceId, activity.ParentSpanId))

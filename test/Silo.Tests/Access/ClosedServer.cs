@@ -55,6 +55,7 @@ public sealed class ClosedServer : IAsyncLifetime
         {
             ["GrainDb__LogLevel"] = "Trace",
             ["Logging__LogLevel__Default"] = "Trace",
+            ["Logging__LogLevel__Microsoft.AspNetCore"] = "Trace",
             ["GrainDb__IdempotencyMegabytes"] = "1",
             ["GrainDb__IdempotencySeconds"] = "3600",
         };

@@ -5,15 +5,15 @@ namespace GrainDb.Silo.Tests.Access;
 [Collection(nameof(ClosedServer))]
 public sealed class RoleTests(ClosedServer server)
 {
-    private static readonly string[] Roles = ["reader", "writer", "operator", "admin"];
+    private static readonly string[] Roles = ["monitor", "reader", "writer", "operator", "admin"];
 
     private static readonly (string Line, string Role, bool Scopes)[] Pages =
     [
-        ("GET /", "reader", true),
-        ("GET /docs/", "reader", true),
-        ("GET /docs/scalar.js", "reader", true),
-        ("GET /openapi/v1.json", "reader", true),
-        ("GET /metrics", "reader", false),
+        ("GET /", "monitor", true),
+        ("GET /docs/", "monitor", true),
+        ("GET /docs/scalar.js", "monitor", true),
+        ("GET /openapi/v1.json", "monitor", true),
+        ("GET /metrics", "monitor", false),
         ("GET /dashboard/", "operator", false),
         ("GET /dashboard/version", "operator", false),
     ];
@@ -80,6 +80,7 @@ public sealed class RoleTests(ClosedServer server)
     }
 
     [Theory]
+    [InlineData("monitor")]
     [InlineData("reader")]
     [InlineData("writer")]
     [InlineData("operator")]
@@ -87,7 +88,7 @@ public sealed class RoleTests(ClosedServer server)
     public async Task Every_route_admits_the_role_in_the_document_and_no_lower_one(string role)
     {
         var secret = await server.CreateAsync(role);
-        var transaction = (await server.SendAsync(secret, "POST /v1/txn")).Json["id"];
+        var transaction = (await server.SendAsync(secret, "POST /v1/txn")).Json["id"] ?? "none"; // a monitor gets none
         foreach (var route in Routes.Where(route => Array.IndexOf(Roles, route.Role) >= Array.IndexOf(Roles, role)))
         {
             // The unknown parameter keeps an admitted request from having an effect.
@@ -100,6 +101,33 @@ public sealed class RoleTests(ClosedServer server)
                 $"{route.Line}: {reply.Status}"
             );
         }
+    }
+
+    [Fact]
+    public async Task The_key_of_Prometheus_reads_metrics_and_health_and_no_data()
+    {
+        var secret = await server.CreateAsync("monitor");
+        await server.SendAsync(server.Admin, "PUT /v1/kv/default/ada@example.org", "'Ada'");
+
+        var metrics = await server.SendAsync(secret, "GET /metrics");
+
+        Assert.Contains("graindb_", metrics.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("example.org", metrics.Text, StringComparison.Ordinal);
+        Assert.Equal(200, (await server.SendAsync(secret, "GET /health/ready")).Status);
+        Assert.Equal(403, (await server.SendAsync(secret, "GET /v1/kv/default/ada@example.org")).Status);
+
+        // A reader may repeat this definition, and would get the keyspace with its split keys.
+        Assert.Equal(403, (await server.SendAsync(secret, "PUT /v1/keyspaces/default", "{}")).Status);
+        Assert.Equal(
+            400,
+            (
+                await server.SendAsync(
+                    server.Admin,
+                    "POST /v1/admin/keys",
+                    "{'name':'m','role':'monitor','keyspaces':[{'name':'default'}]}"
+                )
+            ).Status
+        );
     }
 
     [Fact, OnlyInCi]

@@ -17,6 +17,7 @@ public sealed class OwnMembershipTests : IDisposable
     {
         ["GrainDb__LogLevel"] = "Trace",
         ["Logging__LogLevel__Default"] = "Trace",
+        ["Logging__LogLevel__Microsoft.AspNetCore"] = "Trace",
     };
 
     private readonly TemporaryDirectory _directory = new();

@@ -56,6 +56,40 @@ public sealed class CollectorTests : IDisposable
     }
 
     [LongFact]
+    public async Task Neither_the_collector_nor_a_verbose_log_gets_a_key_and_spans_have_no_id_of_a_saga()
+    {
+        var token = TestContext.Current.CancellationToken;
+        await using var collector = await Collector.StartAsync(isGrpc: true);
+        await using var process = Start(
+            new()
+            {
+                ["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector.Url,
+                ["Logging__LogLevel__Default"] = "Debug",
+                ["Logging__Console__IncludeScopes"] = "true",
+            },
+            out var url
+        );
+
+        await process.AnswersAsync($"{url}/v1/kv/default/users/ada@example.org", HttpStatusCode.NotFound, token);
+        await process.AnswersAsync($"{url}/v1/kv/default?prefix=example.org", HttpStatusCode.OK, token);
+        await process.AnswersAsync($"{url}/v1/example.org", HttpStatusCode.NotFound, token);
+        await process.AnswersAsync($"{url}/v1/sagas/ada.example.org", HttpStatusCode.NotFound, token);
+        await process.AnswersAsync($"{url}/v1/whoami", HttpStatusCode.OK, token);
+
+        const string traces = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
+        await collector.ReceivesAsync(traces, ["/v1/kv/{keyspace}", "db.collection.name"], token);
+        await collector.ReceivesAsync(traces, ["/v1/sagas/{id}"], token);
+        await collector.ReceivesAsync(traces, ["orleans.rpc.service"], token);
+        await collector.ReceivesAsync(traces, ["/v1/whoami"], token);
+        Assert.All(collector.Received, export =>
+        {
+            Assert.DoesNotContain("example.org", export.Body, StringComparison.Ordinal);
+            Assert.DoesNotContain("orleans.rpc.target_id", export.Body, StringComparison.Ordinal);
+        });
+        Assert.DoesNotContain("users/ada", process.Errors, StringComparison.Ordinal);
+    }
+
+    [LongFact]
     public async Task The_setting_OtlpEndpoint_wins_over_the_variables_and_the_sampler_is_heeded()
     {
         await using var collector = await Collector.StartAsync(isGrpc: true);

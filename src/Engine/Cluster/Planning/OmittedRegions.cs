@@ -1,4 +1,3 @@
-using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 

@@ -2,6 +2,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Access;
@@ -68,10 +69,20 @@ internal sealed class ApiKeyStore(CatalogCache cache, MetaRequests meta, Databas
         }
     }
 
+    /// <summary>The row of a key has its role's name, so a node of 0.7.0 could no longer read the catalog.</summary>
+    internal static void RequireKnownRole(CatalogSnapshot snapshot, Role role)
+    {
+        if (role == Role.Monitor && !snapshot.AllNodesKnow(NodeRow.FormatOf080))
+            throw new GrainDbException(
+                Failure.NotApplied(ErrorCode.Unavailable, "the role monitor needs release 0.8.0 on all nodes")
+            );
+    }
+
     private MetaUpdate<bool> Add(CatalogSnapshot snapshot, ApiKey key, Func<IReadOnlyList<ApiKey>, bool> unless)
     {
         if (snapshot.ApiKeys.ContainsKey(key.Id))
             return new(true);
+        RequireKnownRole(snapshot, key.Role);
         var expired = snapshot.ApiKeys.Values.Where(old => old.HasExpired(time)).OrderBy(old => old.ExpiresAt).ToList();
         var removed = expired.FindAll(old => time.GetUtcNow() - old.ExpiresAt > KeptExpired);
         List<MetaChange> rows = [MetaChange.Put(MetaRows.ApiKeyPrefix + key.Id, key)];
