@@ -4,7 +4,7 @@ using GrainDb.Client;
 
 namespace GrainDb.Providers.Tests;
 
-/// <summary>What an application gets that collects every span of its process, in which a node serves its HttpPort.</summary>
+/// <summary>An application collects every span of its process, in which a node serves its HttpPort.</summary>
 public sealed class RequestSpanTests(Hosts hosts)
 {
     private const string Key = "users/ada@example.org";
@@ -22,7 +22,9 @@ public sealed class RequestSpanTests(Hosts hosts)
         {
             ShouldListenTo = _ => true,
             Sample = (ref options) =>
-                options.Parent.TraceId == trace ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
+                options.Parent.TraceId == trace
+                    ? ActivitySamplingResult.AllDataAndRecorded
+                    : ActivitySamplingResult.None,
             ActivityStopped = span =>
             {
                 if (span.TraceId == trace)

@@ -23,10 +23,8 @@ internal sealed class TraceHeaders(HttpMessageHandler inner, DistributedContextP
         CancellationToken cancellationToken
     )
     {
-        propagator.Inject(
-            Activity.Current,
-            request,
-            static (carrier, name, value) => ((HttpRequestMessage)carrier!).Headers.TryAddWithoutValidation(name, value)
+        propagator.Inject(Activity.Current, request, static (carrier, name, value) =>
+            ((HttpRequestMessage)carrier!).Headers.TryAddWithoutValidation(name, value)
         );
         return base.SendAsync(request, cancellationToken);
     }

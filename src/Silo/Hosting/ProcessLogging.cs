@@ -38,7 +38,7 @@ internal static class ProcessLogging
         // at zero.
         logging.AddFilter("Orleans.Runtime.Watchdog", LogLevel.Error);
 
-        // Below Warning, ASP.NET logs URLs, which have keys and the ids of leases. A lower Default must not let them out.
+        // Below Warning, ASP.NET logs URLs, which have keys and the ids of leases. A lower Default must not reach it.
         logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
         logging.AddConfiguration(configuration.GetSection("Logging"));
         if (options.LogFormat == LogFormat.Json)

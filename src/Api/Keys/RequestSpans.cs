@@ -1,9 +1,9 @@
 using System.Diagnostics;
-using GrainDb.Api.Keys;
+using GrainDb.Api.Requests;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace GrainDb.Api.Requests;
+namespace GrainDb.Api.Keys;
 
 /// <summary>
 /// More people read traces than the database, and a URL has keys, prefixes and the secret ids of leases. So the span of
@@ -24,14 +24,17 @@ internal sealed class RequestSpans(RequestDelegate next)
         }
         finally
         {
-            var route = context.Request.RouteValues;
-            var name = context.Request.Path.StartsWithSegments("/v1/keyspaces", StringComparison.Ordinal)
-                ? route["keyspace"] ?? route["name"]
-                : route["keyspace"];
-
             // A caller who forgets the keyspace has a key in its place.
-            if (name is string keyspace && KeyspaceName.IsValid(keyspace))
+            if (KeyspaceOf(context) is { } keyspace && KeyspaceName.IsValid(keyspace))
                 span.SetTag("db.collection.name", keyspace);
         }
+    }
+
+    private static string? KeyspaceOf(HttpContext context)
+    {
+        if (KeyTarget.TryParse(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget, out var target))
+            return target.Keyspace.ToString();
+        var isOfKeyspace = context.Request.Path.StartsWithSegments("/v1/keyspaces", StringComparison.Ordinal);
+        return context.Request.RouteValues[isOfKeyspace ? "name" : "keyspace"] as string;
     }
 }
