@@ -191,6 +191,7 @@ internal sealed class IndexesApi(IIndexes indexes)
         )
         {
             PassedKeys = status.IsReady ? null : status.PassedKeys,
+            Widening = status.IsWidening ? true : null,
         };
     }
 }

@@ -87,6 +87,9 @@ internal sealed record IndexView(
             + "leader, although the build goes on where it was."
     )]
     public long? PassedKeys { get; init; }
+
+    [Description("True while typed queries read it as 0.7.0 did. That ends soon after all nodes are upgraded.")]
+    public bool? Widening { get; init; }
 }
 
 /// <summary>The indexes of a keyspace, by name.</summary>

@@ -38,6 +38,11 @@ internal sealed class ListIndexesVerb()
                 );
             if (index.Text("problem") is [_, ..] problem)
                 context.Output.Note($"Index {index.Text("name")} falls behind: {problem}");
+            if (index.TryGetProperty("widening", out _))
+                context.Output.Note(
+                    $"Index {index.Text("name")} still lacks entries for typed queries. "
+                        + "It adds them by itself once all nodes are upgraded."
+                );
         }
 
         return ExitCode.Success;

@@ -41,4 +41,7 @@ internal sealed record IndexStatus(IndexDefinition Definition, bool IsReady, Tim
 {
     /// <inheritdoc cref="IndexProgress.PassedKeys"/>
     public long PassedKeys { get; init; }
+
+    /// <summary>Whether it is ready, but still lacks entries that an earlier release did not write.</summary>
+    public bool IsWidening { get; init; }
 }

@@ -49,6 +49,49 @@ public sealed class UpgradeQueryTests
         await AssertChoresAsync(cluster);
     }
 
+    [LongFact]
+    public async Task An_index_of_the_release_finds_numbers_in_strings_once_the_last_node_is_upgraded()
+    {
+        var (release, network) = (UpgradeTests.Release(), new LoopbackNetwork { HasOwnMembership = true });
+        await using var cluster = await FaultCluster.StartAsync(3, network, node => node.Program = release, Token);
+        var nodes = cluster.Nodes;
+        await FillAsync(nodes[0]);
+        using var client = Connect(nodes[0]);
+        var spelled = Enumerable.Range(0, 3).Select(range => $"{FaultCluster.RangePrefix(range)}spelled").ToList();
+        foreach (var (place, key) in spelled.Index())
+        {
+            var json = $$"""{"key":"{{key}}","total":"{{100 - place}}","placed":"{{Noon.AddDays(1):O}}"}""";
+            var value = new Blob(Encoding.UTF8.GetBytes(json), "application/json");
+            await client.Keyspace(FaultCluster.Keyspace).PutAsync(key, value, cancellationToken: Token);
+        }
+
+        await RestartAsync(nodes[0], GrainDbProcess.Binary);
+        await RestartAsync(nodes[1], GrainDbProcess.Binary);
+        foreach (var node in nodes)
+            Assert.Equal([Orders.Single(order => order.Total == 29).Key], await ReadAsync([node], Dearest, Index));
+        Assert.True(await IsWideningAsync());
+        var begun = await LateOrders(client).OrderBy(order => order.Total).PageAsync(PageSize, null, Token);
+
+        await RestartAsync(nodes[2], GrainDbProcess.Binary);
+        using var looks = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        using var limit = new CancellationTokenSource(Hanging.Limit);
+        while (await IsWideningAsync())
+            await looks.WaitForNextTickAsync(limit.Token);
+
+        Assert.Equal(spelled.AsEnumerable().Reverse(), (await ReadAsync([.. nodes], Dearest, Index)).Skip(1));
+        var rest = await LateOrders(client).OrderBy(order => order.Total).PageAsync(100, begun.Cursor, Token);
+        Assert.Equal(Orders.Count(order => order.Placed > Noon) + 3, begun.Items.Count + rest.Items.Count);
+
+        static Query<Order> Dearest(Query<Order> all) => all.Where(order => order.Total >= 29).OrderBy(order => order.Total);
+
+        async Task<bool> IsWideningAsync()
+        {
+            var url = new Uri($"{nodes[0].Url}/v1/keyspaces/{FaultCluster.Keyspace}/indexes/{Index}");
+            var index = JsonNode.Parse(await cluster.Http.GetStringAsync(url, Token))!;
+            return index["widening"] is not null || (string?)index["state"] != "ready";
+        }
+    }
+
     /// <summary>Writes as another program might: names in any case, and a date for a time.</summary>
     private static async Task FillAsync(ClusterNode node)
     {

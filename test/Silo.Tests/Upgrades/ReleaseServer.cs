@@ -133,6 +133,27 @@ internal sealed class ReleaseServer : IAsyncDisposable
         );
     }
 
+    /// <summary>The index of <c>write_index</c> is widened, and then sorts a number in a string.</summary>
+    public async Task AssertIndexIsWidenedAsync()
+    {
+        const string Query = """
+            {"typed":true,"where":{"path":"$.customer","read":{},"eq":"grace"},
+             "orderBy":{"path":"$.total","read":{"type":"number"}}}
+            """;
+        await SendAsync(HttpMethod.Put, "/v1/kv/indexed/spelled", """{"customer":"grace","total":"2"}""");
+        await UntilAsync("/v1/keyspaces/indexed/indexes/by-total", index =>
+            index.GetProperty("state").GetString() == "ready" && !index.TryGetProperty("widening", out _)
+        );
+
+        var found = await SendAsync(HttpMethod.Post, "/v1/query/indexed", Query);
+
+        Assert.Equal("by-total", found.GetProperty("index").GetString());
+        Assert.Equal(
+            ["spelled", "other"],
+            found.GetProperty("items").EnumerateArray().Select(item => item.GetProperty("key").GetString())
+        );
+    }
+
     /// <summary>The index of <c>write_wide_index</c> finds its field in any case, in old keys and a new one.</summary>
     public async Task AssertWideIndexGoesOnAsync(string query)
     {
@@ -201,11 +222,14 @@ internal sealed class ReleaseServer : IAsyncDisposable
     }
 
     /// <summary>A restore builds an index anew, and an index of 6d7058cc gains further entries.</summary>
-    private async Task UntilReadyAsync(string index)
+    private Task UntilReadyAsync(string index) =>
+        UntilAsync(index, found => found.GetProperty("state").GetString() == "ready");
+
+    private async Task UntilAsync(string path, Func<JsonElement, bool> holds)
     {
         using var limit = new CancellationTokenSource(Hanging.Limit);
         using var looks = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        while ((await ReadAsync(index)).Json().GetProperty("state").GetString() != "ready")
+        while (!holds((await ReadAsync(path)).Json()))
             await looks.WaitForNextTickAsync(limit.Token);
     }
 

@@ -8,6 +8,9 @@ public abstract class ReleaseWithIndexesTests(ReleaseData data) : ReleaseWithRun
     [Fact]
     public Task An_index_sorts_a_new_key_between_those_of_the_release() => Data.Server.AssertIndexGoesOnAsync();
 
+    [Fact]
+    public Task An_index_gets_the_entries_of_other_spellings() => Data.Server.AssertIndexIsWidenedAsync();
+
     /// <inheritdoc cref="ReleaseWithRunsTests.AssertSiloGoesOnAsync"/>
     private protected async Task AssertJournaledGrainGoesOnAsync()
     {

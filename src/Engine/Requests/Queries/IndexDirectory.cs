@@ -80,6 +80,7 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
             return new(index.Definition, isReady, context.LagOf(progress), progress.Problem)
             {
                 PassedKeys = progress.PassedKeys,
+                IsWidening = isReady && !progress.IsLenient,
             };
         }
     }
