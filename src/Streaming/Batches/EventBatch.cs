@@ -32,9 +32,17 @@ internal sealed record EventBatch(
     [field: NonSerialized]
     public Func<int, bool>? MayGive { get; set; }
 
-    /// <summary>Gets each event that is left out because it does not have the handler's type, and that type.</summary>
+    /// <summary>Whether the sender reads an answer that names <see cref="LeftOut"/>. Silos of 0.7.0 do not.</summary>
+    [Id(3)]
+    public bool AsksForOtherTypes { get; init; }
+
+    /// <summary>The type that the subscription's handler takes, once it has asked for the events.</summary>
     [field: NonSerialized]
-    public Action<StreamId, object?, Type>? OnOtherType { get; set; }
+    public Type? Handler { get; private set; }
+
+    /// <summary>The indexes of the events that have another type, also of those of earlier calls; null for none.</summary>
+    [field: NonSerialized]
+    public List<int>? LeftOut { get; private set; }
 
     /// <summary>The batches of a call. With <c>BatchContainerBatchSize</c>, Orleans sends several at once.</summary>
     public static List<T> PartsOf<T>(object? argument) =>
@@ -48,14 +56,18 @@ internal sealed record EventBatch(
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
         WasOpened = true;
-        foreach (var (index, item) in Stored.Events.Index().Skip(Handled))
+        Handler = typeof(T);
+        LeftOut = null;
+        foreach (var (index, item) in Stored.Events.Index())
         {
             if (item is not T && (item is not null || default(T) is not null))
             {
-                OnOtherType?.Invoke(StreamId, item, typeof(T));
+                (LeftOut ??= []).Add(index);
                 continue;
             }
 
+            if (index < Handled)
+                continue;
             if (MayGive?.Invoke(index) == false)
                 break;
             InHandler = index;

@@ -83,7 +83,8 @@ internal sealed class OrleansStreams
     /// A handle that was stored under a rewindable provider answers with a token, and wants the batch again with it.
     /// If it then gives the same token, it has had the first row, and has not looked at the others.
     /// </summary>
-    public async Task DeliverAsync(
+    /// <returns>The events that do not have the handler's type; null for none.</returns>
+    public async Task<OtherTypes?> DeliverAsync(
         GrainId to,
         Guid subscription,
         QualifiedStreamId stream,
@@ -102,10 +103,13 @@ internal sealed class OrleansStreams
             request.SetArgument(2, batch);
             request.SetArgument(3, sent!);
             var timed = new TimedRequest(request, timeout, abandoned);
-            if (await _runtime.InvokeMethodAsync<object>(ConsumerOf(to), timed, request.Options) is not { } token)
-                return;
-            (rows, sent) = (token.Equals(sent) ? rows[1..] : rows, token);
+            var answer = await _runtime.InvokeMethodAsync<object>(ConsumerOf(to), timed, request.Options);
+            if (answer is null or OtherTypes)
+                return (OtherTypes?)answer;
+            (rows, sent) = (answer.Equals(sent) ? rows[1..] : rows, answer);
         }
+
+        return null;
     }
 
     /// <summary>

@@ -22,8 +22,8 @@ internal static class PatientCall
     /// <param name="probe">Sends a call without an effect to the same target.</param>
     /// <param name="pause">The time before a probe.</param>
     /// <param name="ending">After it, nothing more is sent.</param>
-    public static async Task RunAsync(
-        Func<CancellationToken, Task> send,
+    public static async Task<T> RunAsync<T>(
+        Func<CancellationToken, Task<T>> send,
         Func<Task> probe,
         TimeSpan pause,
         CancellationToken ending
@@ -51,7 +51,7 @@ internal static class PatientCall
                 (answer, pause) = (Task.WhenAny(answer, again).Unwrap(), pause < Longest ? 2 * pause : pause);
             }
 
-            await answer;
+            return await answer;
         }
         finally
         {

@@ -14,7 +14,6 @@ internal sealed partial class SubscriberCalls(ILogger<SubscriberCalls> logger) :
     /// <summary>By the object that takes the calls. Each activation has its own, and so has a client.</summary>
     private readonly ConditionalWeakTable<object, Subscriptions> _byTarget = [];
     private readonly ConcurrentDictionary<(Type? Event, Type Handler), bool> _reportedTypes = [];
-    private Action<StreamId, object?, Type>? _reportTypes;
 
     public Task Invoke(IIncomingGrainCallContext context)
     {
@@ -24,26 +23,37 @@ internal sealed partial class SubscriberCalls(ILogger<SubscriberCalls> logger) :
         )
             return context.Invoke();
 
-        foreach (var batch in batches)
-            batch.OnOtherType = _reportTypes ??= ReportTypes;
-        return _byTarget
+        return DeliverAsync(context, batches);
+    }
+
+    private async Task DeliverAsync(IIncomingGrainCallContext context, List<EventBatch> batches)
+    {
+        await _byTarget
             .GetOrCreateValue(context.Request.GetTarget()!)
             .Of((GuidId)context.Request.GetArgument(0)!)
             .DeliverAsync(context, batches);
+        if (!batches.Exists(batch => batch.LeftOut is not null))
+            return;
+        batches.ForEach(ReportTypes);
+        if (context.Result is null && OtherTypes.In(batches) is { } answer)
+            context.Result = answer;
     }
 
     /// <summary>It is no error, because a stream may carry several types for different subscribers.</summary>
-    private void ReportTypes(StreamId stream, object? item, Type handler)
+    private void ReportTypes(EventBatch batch)
     {
-        if (_reportedTypes.TryAdd((item?.GetType(), handler), true))
-            LogOtherType(logger, stream, handler, item?.GetType().ToString() ?? "null");
+        foreach (var type in (batch.LeftOut ?? []).Select(index => batch.Stored.Events[index]?.GetType()))
+        {
+            if (_reportedTypes.TryAdd((type, batch.Handler!), true))
+                LogOtherType(logger, batch.StreamId, batch.Handler!, type?.ToString() ?? "null");
+        }
     }
 
     [LoggerMessage(
         9717,
         LogLevel.Warning,
-        "A subscriber of the stream {Stream} takes {Handler}, so it does not get an event that is {Event}. This is "
-            + "logged once for each pair of types"
+        "A subscriber of the stream {Stream} takes {Handler}, so it does not get an event that is {Event}. If no "
+            + "subscriber does, the event is listed as skipped. This is logged once for each pair of types"
     )]
     private static partial void LogOtherType(ILogger logger, StreamId stream, Type handler, string @event);
 

@@ -54,6 +54,11 @@ internal sealed class StreamBacklog(QualifiedStreamId stream, HeldQueue queue, E
 
     public IEnumerable<SubscriberDelivery> Deliveries => _deliveries.Values;
 
+    public bool HasSeveralSubscribers => _receipts is not null;
+
+    /// <summary>Null until it has several subscribers, or one that leaves out an event.</summary>
+    public UntakenEvents? Untaken { get; set; }
+
     public string ProgressKey => field ??= StreamKeys.ProgressOf(queue.ProgressPrefix, stream);
 
     /// <summary>Whether <see cref="DescribeProgress"/> may differ from what is stored.</summary>

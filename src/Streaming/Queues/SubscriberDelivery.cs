@@ -31,6 +31,9 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
     private long _askedAt = Stopwatch.GetTimestamp();
     private Failure? _failure;
 
+    /// <summary>What the handler has left out of the last call.</summary>
+    private OtherTypes? _leftOut;
+
     private enum Cause
     {
         /// <summary>No running silo has the subscriber's class.</summary>
@@ -148,6 +151,7 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
         foreach (var some in rows.Chunk(RowsOfOneCall))
         {
             List<LoadedRow> owed = [.. some.OfType<LoadedRow>()];
+            _leftOut = null;
             var after = (owed is [.., var last] ? last.Mark : Passed) with { Position = Next + some.Length };
             if (owed.Count == 0 || await TryDeliverAsync(owed))
                 await UnlistAsync(owed);
@@ -156,6 +160,14 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
                 _rowsToLoad = _failure!.Cause == Cause.NotSent ? 1 : some.Length;
                 if (await HasLeftAsync() || !await TrySkipAsync(owed, _failure))
                     return;
+            }
+
+            // No await lies between the last look at the other deliveries and Pass, so one finds itself the last.
+            var open = backlog.Untaken is { HasAny: true } ? some.OfType<LoadedRow>().ToList() : null;
+            while (open?.Find(IsLastToPass) is { } row)
+            {
+                await ListUntakenAsync(row);
+                open.Remove(row);
             }
 
             Pass(after);
@@ -207,7 +219,13 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
                 return true;
 
             sentAt = Stopwatch.GetTimestamp();
-            await CallAsync(rows, batches);
+            _leftOut = await CallAsync(rows, batches);
+            if (_leftOut is not null || backlog.HasSeveralSubscribers)
+            {
+                foreach (var (row, batch) in rows.Zip(batches))
+                    (backlog.Untaken ??= new()).Add(To, row, batch.Stored, _leftOut);
+            }
+
             if (backlog.ReceiptsOf(To.Grain) is { } receipts)
                 rows.ForEach(receipts.Add);
             Provider.Metrics.CountSent(Provider.Name, batches.Count);
@@ -238,10 +256,11 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
         rows.RemoveAll(isUnwanted);
     }
 
-    private EventBatch BatchOf(LoadedRow row) => new(row.Key, Provider.Rows.Decode(row.Stored), row.Token);
+    private EventBatch BatchOf(LoadedRow row) =>
+        new(row.Key, Provider.Rows.Decode(row.Stored), row.Token) { AsksForOtherTypes = true };
 
     /// <summary>A repetition gets its own objects, because the first call may still have these.</summary>
-    private Task CallAsync(List<LoadedRow> rows, List<EventBatch>? unsent)
+    private Task<OtherTypes?> CallAsync(List<LoadedRow> rows, List<EventBatch>? unsent)
     {
         return PatientCall.RunAsync(
             SendAsync,
@@ -250,7 +269,7 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
             queue.Ending
         );
 
-        Task SendAsync(CancellationToken abandoned)
+        Task<OtherTypes?> SendAsync(CancellationToken abandoned)
         {
             List<IBatchContainer> batches = [.. unsent ?? rows.ConvertAll(BatchOf)];
             unsent = null;
@@ -304,8 +323,33 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
     {
         foreach (var row in delivered)
         {
-            if (StreamKeys.RepeatedBy(row.Key) is { } id)
+            if (StreamKeys.RepeatedBy(row.Key) is { } id && _leftOut?.Events.ContainsKey(row.Key) != true)
                 await Provider.Skipped.DeleteAsync(id, queue.Ending);
+        }
+    }
+
+    /// <summary>A subscriber that fails does not count, because its subscription may end before it sees the row.</summary>
+    private bool IsLastToPass(LoadedRow row) =>
+        !backlog.Deliveries.Any(other =>
+            other != this && other._failure is null && other.Next <= row.Position && row.Position < other.End.Position
+        );
+
+    /// <summary>The subscriber's silo logs each pair of types once, so this does not log each event.</summary>
+    private async Task ListUntakenAsync(LoadedRow row)
+    {
+        foreach (var (each, reason) in backlog.Untaken!.Find(row, Provider.Rows.Decode(row.Stored)).ToList())
+        {
+            // A program that ignores a type on purpose would fill the list.
+            var lifetime = IsRepetition(row) ? default(TimeSpan?) : UnhandledStayFor;
+            await Provider.Skipped.AddAsync(row, each, reason, lifetime, queue.Ending);
+            await TellAsync(() =>
+                Provider.FailureHandler.OnDeliveryFailure(
+                    GuidId.GetGuidId(each.Id),
+                    Provider.Name,
+                    backlog.Stream,
+                    row.Token
+                )
+            );
         }
     }
 

@@ -36,6 +36,7 @@ public sealed class MemoryDifferenceTests(Hosts hosts)
         await stream.WriteRowAsync(1, 2, 3L);
 
         await stream.AssertHeardAsync(stream.Key, "3");
+        await stream.DrainedAsync();
         var logged = Assert.Single(Silo.GetRequiredService<Logged>().Find(9717, "System.Int64"));
         Assert.Contains("is System.Int32", logged, StringComparison.Ordinal);
     }

@@ -20,12 +20,12 @@ internal sealed class TestStream(
 
     public IAsyncStream<object> Events => As<object>();
 
+    public StreamId Id => StreamId.Create(space, Key);
+
     public string ProgressKey =>
         StreamKeys.ProgressOf(
-            TestStreams
-                .RowsOf(silo, provider)
-                .Keys.ProgressOf(StreamKeys.MapperOf(provider).GetQueueForStream(Events.StreamId)),
-            Events.StreamId
+            TestStreams.RowsOf(silo, provider).Keys.ProgressOf(StreamKeys.MapperOf(provider).GetQueueForStream(Id)),
+            Id
         );
 
     public RowTable States =>
@@ -83,7 +83,7 @@ internal sealed class TestStream(
     public async Task WriteRowAsync(params object[] events)
     {
         var rows = TestStreams.RowsOf(silo, provider);
-        await rows.Table.CommitAsync([await rows.EncodeAsync(StreamId.Create(space, Key), events, null)], Token);
+        await rows.Table.CommitAsync([await rows.EncodeAsync(Id, events, null)], Token);
     }
 
     public async Task AssertHeardAsync(string subscriber, params string[] events) =>
@@ -109,18 +109,13 @@ internal sealed class TestStream(
     public ValueTask<List<SkippedEvent>> SkippedAsync() =>
         silo.GetRequiredKeyedService<ISkippedEvents>(provider)
             .ListAsync(Token)
-            .Where(each => each.Stream == Events.StreamId)
+            .Where(each => each.Stream == Id)
             .ToListAsync(Token);
 
     public async Task<List<Row>> RowsAsync()
     {
-        var (rows, queue) = (
-            TestStreams.RowsOf(silo, provider),
-            StreamKeys.MapperOf(provider).GetQueueForStream(Events.StreamId)
-        );
-        return (await rows.Table.ListAsync(rows.Keys.RowsOf(queue), Token)).FindAll(row =>
-            rows.StreamOf(row) == Events.StreamId
-        );
+        var (rows, queue) = (TestStreams.RowsOf(silo, provider), StreamKeys.MapperOf(provider).GetQueueForStream(Id));
+        return (await rows.Table.ListAsync(rows.Keys.RowsOf(queue), Token)).FindAll(row => rows.StreamOf(row) == Id);
     }
 
     /// <summary>Waits until the database has no row of the stream.</summary>
