@@ -37,6 +37,7 @@ public static class GrainDbEventStorage
         // Only with a provider of its own does Orleans register the protocol's services and the look-up of the default.
         var services = silo.AddCustomStorageBasedLogConsistencyProvider("GrainDb.ProtocolServices").Services;
         VersionCheck.Add<ILogViewAdaptorFactory>(services);
+        ProviderCheck.Add<ILogViewAdaptorFactory, EventStorage>(services, $"event storage '{name}'", name);
         services.TryAddSingleton<Databases>();
         services.AddMetrics().TryAddSingleton<LateCopies>();
         services.TryAddEnumerable(

@@ -24,18 +24,26 @@ internal static class ProviderServices
         return options => options.ConnectionString = connectionString;
     }
 
-    public static OptionsBuilder<GrainDbStorageOptions> AddStorage(IServiceCollection services, string name)
+    /// <param name="services">Those of the silo.</param>
+    /// <param name="name">The storage's name.</param>
+    /// <param name="isFallback">Whether the user has not asked for it, so that another may take its name.</param>
+    public static OptionsBuilder<GrainDbStorageOptions> AddStorage(
+        IServiceCollection services,
+        string name,
+        bool isFallback = false
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         var provider = $"grain storage '{name}'";
         services.TryAddSingleton<Databases>();
         services.AddMetrics().TryAddSingleton<LateCopies>();
         services.TryAddEnumerable(
-            ServiceDescriptor.Transient<
-                IPostConfigureOptions<GrainDbStorageOptions>,
-                DefaultStorageProviderSerializerOptionsConfigurator<GrainDbStorageOptions>
-            >()
+            ServiceDescriptor.Singleton<IPostConfigureOptions<GrainDbStorageOptions>, DefaultSerializer>()
         );
+        if (!isFallback)
+            ProviderCheck.Add<IGrainStorage, GrainDbGrainStorage>(services, provider, name, host =>
+                string.IsNullOrEmpty(OptionsOf(host).MigrateFrom)
+            );
         Add(host => new StateFormat(
             host.GetRequiredService<Databases>().Open(provider, OptionsOf(host)),
             OptionsOf(host).GrainStorageSerializer
@@ -97,12 +105,18 @@ internal static class ProviderServices
             );
         });
         services.AddSingleton<IReminderTable>(host => host.GetRequiredService<GrainDbReminderTable>());
-        services.AddSingleton<IConfigurationValidator, ReminderCheck>();
+        ProviderCheck.Add<IReminderTable, GrainDbReminderTable>(services, Reminders, name: null, host =>
+            !host.GetRequiredService<IOptions<GrainDbReminderOptions>>().Value.Migrate
+        );
         return services.AddOptions<GrainDbReminderOptions>();
     }
 
-    public static OptionsBuilder<GrainDbClusteringOptions> AddMembership(IServiceCollection services) =>
-        AddTable(services.AddSingleton<IMembershipTable>(host => host.GetRequiredService<GrainDbMembershipTable>()));
+    public static OptionsBuilder<GrainDbClusteringOptions> AddMembership(IServiceCollection services)
+    {
+        ProviderCheck.Add<IMembershipTable, GrainDbMembershipTable>(services, "clustering", name: null, _ => true);
+        services.AddSingleton<IMembershipTable>(host => host.GetRequiredService<GrainDbMembershipTable>());
+        return AddTable(services);
+    }
 
     public static OptionsBuilder<GrainDbClusteringOptions> AddGateways(IServiceCollection services) =>
         AddTable(services.AddSingleton<IGatewayListProvider, GrainDbGatewayList>());
@@ -125,14 +139,13 @@ internal static class ProviderServices
             ?? ActivatorUtilities.CreateInstance(host, table.ImplementationType!)
         );
 
-    /// <summary>The last registration wins, so the application would stay on its old table without a word.</summary>
-    private sealed class ReminderCheck(IOptions<GrainDbReminderOptions> options, IReminderTable table)
-        : IConfigurationValidator
+    /// <summary>A serializer with the storage's name as its key is the user's choice, as one in the options is.</summary>
+    private sealed class DefaultSerializer(IServiceProvider host) : IPostConfigureOptions<GrainDbStorageOptions>
     {
-        public void ValidateConfiguration()
-        {
-            if (options.Value.Migrate && table is not GrainDbReminderTable)
-                throw Databases.Wrong(Reminders, $"for Migrate, register {table.GetType().Name} before GrainDb.");
-        }
+        private IGrainStorageSerializer OfSilo =>
+            field ??= StateSerializer.InPlaceOf(host.GetRequiredService<IGrainStorageSerializer>());
+
+        public void PostConfigure(string? name, GrainDbStorageOptions options) =>
+            options.GrainStorageSerializer ??= host.GetKeyedService<IGrainStorageSerializer>(name ?? "") ?? OfSilo;
     }
 }

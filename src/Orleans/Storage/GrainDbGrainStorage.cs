@@ -19,6 +19,7 @@ internal sealed partial class GrainDbGrainStorage(
     private readonly IActivatorProvider _activators = services.GetRequiredService<IActivatorProvider>();
     private readonly ILogger _logger = services.GetRequiredService<ILogger<GrainDbGrainStorage>>();
     private readonly ReadBackCheck _readBack = new(states, services.GetRequiredService<ILogger<GrainDbGrainStorage>>());
+    private readonly KeptMembers _kept = new(states);
     private readonly ParticipantCheck _participants = new(
         states,
         services.GetRequiredService<ILogger<GrainDbGrainStorage>>()
@@ -67,7 +68,7 @@ internal sealed partial class GrainDbGrainStorage(
 
             var exists = StateFormat.IsState(row?.Value);
             grainState.State = exists ? states.Decode<T>(row!.Value) ?? NewState<T>() : NewState<T>();
-            (grainState.ETag, grainState.RecordExists) = (row?.Version, exists);
+            (grainState.ETag, grainState.RecordExists) = (row is null ? null : _kept.NoteRead<T>(row), exists);
         }
         catch (GrainDbStorageException exception) when (exception.IsTooLarge)
         {
@@ -91,10 +92,10 @@ internal sealed partial class GrainDbGrainStorage(
                 states.Encode(grainState.State),
                 Expected(grainState)
             );
-            // A sample would report lost participants once more, with advice that does not help.
-            if (!_participants.FindsLoss(stateName, grainId, grainState.State, write.Value!.Value))
-                _readBack.Sample(stateName, grainId, grainState.State, write.Value.Value);
-            grainState.ETag = await (
+            var carried = await CheckAndCarryAsync(stateName, grainId, grainState.State, write, cancellationToken);
+            if (carried is not null)
+                write = write with { Value = carried };
+            var version = await (
                 Subscriptions.Are(grainState.State)
                     ? WriteSubscriptionsAsync(stateName, grainId, grainState.State, write, cancellationToken)
                     : CommitAsync(
@@ -105,6 +106,7 @@ internal sealed partial class GrainDbGrainStorage(
                         cancellationToken
                     )
             );
+            grainState.ETag = _kept.NoteWritten<T>(version, carried);
             grainState.RecordExists = true;
         }
         catch (Exception exception)
@@ -166,6 +168,31 @@ internal sealed partial class GrainDbGrainStorage(
 
     private T NewState<T>() => _activators.GetActivator<T>().Create();
 
+    /// <summary>It looks at the state only before its first await, because a reentrant grain can then change it.</summary>
+    /// <returns>The value with the stored members that the class lacks; null if there are none.</returns>
+    private async ValueTask<Blob?> CheckAndCarryAsync<T>(
+        string stateName,
+        GrainId grain,
+        T state,
+        RowWrite write,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            // A sample would report lost participants once more, with advice that does not help.
+            if (!_participants.FindsLoss(stateName, grain, state, write.Value!.Value))
+                _readBack.Sample(stateName, grain, state, write.Value.Value);
+            return await _kept.CarryAsync<T>(write, cancellationToken);
+        }
+        catch (NotSupportedException cause)
+        {
+            var refusal = $"{StateFormat.Describe(stateName, grain)} is not stored. {cause.Message}";
+            LogRefused(refusal);
+            throw new OrleansException(refusal, cause);
+        }
+    }
+
     /// <summary>The limit of a value refuses only a further subscriber.</summary>
     private async Task<string> WriteSubscriptionsAsync<T>(
         string stateName,
@@ -220,4 +247,8 @@ internal sealed partial class GrainDbGrainStorage(
     /// <summary>Orleans repeats the write of a <c>JournaledGrain</c> without end, and tells nobody why.</summary>
     [LoggerMessage(9701, LogLevel.Error, "A state is too large to be stored. {Reason}")]
     private partial void LogTooLarge(string reason);
+
+    /// <inheritdoc cref="LogTooLarge"/>
+    [LoggerMessage(9706, LogLevel.Error, "{Refusal}")]
+    private partial void LogRefused(string refusal);
 }

@@ -50,7 +50,8 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
     }
 
     private JsonConverter? Converter =>
-        place?.Converter ?? Serializer.Converters.FirstOrDefault(converter => converter.CanConvert(Plain));
+        NullConverter.Unwrap(place?.Converter)
+        ?? Serializer.Converters.FirstOrDefault(converter => converter.CanConvert(Plain));
 
     /// <summary>Null if a converter decides the form.</summary>
     private JsonContract? Contract =>

@@ -5,8 +5,9 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Providers.Storage;
 
 /// <summary>
-/// Warns once of each type of state that would come back changed, as one with an initializer does from Orleans' JSON.
-/// It refuses nothing, because the grain worked in the same way with any other storage.
+/// Reads some states back before they are stored. It refuses one that cannot be read at all, because its grain would
+/// never be activated again. It warns once of each type that comes back changed, as with an <c>int</c> in an
+/// <c>object</c>.
 /// </summary>
 internal sealed partial class ReadBackCheck(StateFormat states, ILogger logger)
 {
@@ -19,15 +20,30 @@ internal sealed partial class ReadBackCheck(StateFormat states, ILogger logger)
     private readonly ConcurrentDictionary<Type, Writes> _byType = new();
 
     /// <summary>Call it before the grain can change the state again.</summary>
+    /// <exception cref="NotSupportedException">The serializer cannot read the state.</exception>
     public void Sample<T>(string stateName, GrainId grain, T state, Blob value)
     {
         var writes = _byType.GetOrAdd(typeof(T), static _ => new());
-        var number = Interlocked.Increment(ref writes.Count);
+        if (!IsDue(writes) || state is null || Subscriptions.Are(state))
+            return;
+
+        T? restored;
+        try
+        {
+            restored = states.Decode<T>(value);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            Volatile.Write(ref writes.WasUnreadable, true);
+            throw new NotSupportedException(
+                $"The serializer cannot read it back: {exception.Message} {exception.InnerException?.Message}".TrimEnd(),
+                exception
+            );
+        }
+
         if (
-            (number <= FirstWrites || number % LaterOneIn == 0)
-            && !Volatile.Read(ref writes.IsReported)
-            && !Subscriptions.Are(state)
-            && states.FindLoss(state, value, StoredAs.Copy) is { } loss
+            !Volatile.Read(ref writes.IsReported)
+            && StateFormat.FindLoss(state, () => restored, StoredAs.Copy) is { } loss
             && !Interlocked.Exchange(ref writes.IsReported, true)
         )
             LogLoss(logger, StateFormat.Describe(stateName, grain), loss);
@@ -36,15 +52,29 @@ internal sealed partial class ReadBackCheck(StateFormat states, ILogger logger)
     [LoggerMessage(
         9703,
         LogLevel.Warning,
-        "{State} will come back changed. {Loss} Remove the member's initializer, mark a private "
-            + "member [JsonProperty], or choose another GrainStorageSerializer. This is logged once for each type "
-            + "of state"
+        "{State} will come back changed. {Loss} Give the member an [Id] and its real type, or choose another "
+            + "GrainStorageSerializer. This is logged once for each type of state"
     )]
     private static partial void LogLoss(ILogger logger, string state, string loss);
+
+    /// <summary>What cannot be read is mostly a class, so a write that may have brought a new one is checked too.</summary>
+    private bool IsDue(Writes writes)
+    {
+        var number = Interlocked.Increment(ref writes.Count);
+        var classes = states.Own?.ClassesSeen ?? 0;
+        return Interlocked.Exchange(ref writes.ClassesSeen, classes) != classes
+            || number <= FirstWrites
+            || number % LaterOneIn == 0
+            || Volatile.Read(ref writes.WasUnreadable);
+    }
 
     private sealed class Writes
     {
         public long Count;
+        public int ClassesSeen;
         public bool IsReported;
+
+        /// <summary>From then on each write is checked, or a repetition of the refused one would be stored.</summary>
+        public bool WasUnreadable;
     }
 }

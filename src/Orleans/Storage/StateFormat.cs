@@ -1,7 +1,9 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Compression;
 using System.Text.Json;
 using GrainDb.Client;
+using GrainDb.Client.Core.Members;
 using GrainDb.Client.Core.Queries;
 using GrainDb.Providers.Rows;
 using GrainDb.Shared;
@@ -33,7 +35,12 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
             : null
     );
 
+    private readonly ConcurrentDictionary<Type, MemberContract?> _contracts = [];
+
     public RowTable Table => table;
+
+    /// <summary>Null if the user has named the serializer, and for events.</summary>
+    public StateSerializer? Own => serializer as StateSerializer;
 
     public string SerializerName => serializer.GetType().Name;
 
@@ -41,6 +48,13 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
 
     /// <summary>For queries; null unless the serializer is a known one for JSON.</summary>
     public ValueShape? ShapeOf<T>() => IsJson ? SerializerShapes.Find(serializer, typeof(T)) : null;
+
+    /// <summary>Tells which stored members are unknown; null unless the serializer is a known one for JSON.</summary>
+    public MemberContract? ContractOf<T>() => ContractOf(typeof(T));
+
+    /// <inheritdoc cref="ContractOf{T}"/>
+    public MemberContract? ContractOf(Type type) =>
+        _contracts.GetOrAdd(type, static (type, format) => format.FindContract(type), this);
 
     public static bool IsState([NotNullWhen(true)] Blob? value) =>
         value is { } stored && stored.MediaType != Cleared.MediaType;
@@ -65,13 +79,17 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
 
     /// <summary>Reads a value back before it is stored.</summary>
     /// <returns>A sentence that names what the serializer loses; null if it loses nothing.</returns>
-    public string? FindLoss<T>(T original, Blob value, StoredAs kind)
+    public string? FindLoss<T>(T original, Blob value, StoredAs kind) =>
+        FindLoss(original, () => Decode<T>(value), kind);
+
+    /// <inheritdoc cref="FindLoss{T}(T, Blob, StoredAs)"/>
+    public static string? FindLoss<T>(T original, Func<T?> restore, StoredAs kind)
     {
         if (original is null)
             return null;
         try
         {
-            return StateComparison.FindDifference(original, Decode<T>(value), kind) is { } member
+            return StateComparison.FindDifference(original, restore(), kind) is { } member
                 ? $"The serializer does not restore {member}."
                 : null;
         }
@@ -91,6 +109,14 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
         using var packed = new GZipStream(new MemoryStream(value.Bytes.ToArray()), CompressionMode.Decompress);
         return Deserialize<T>(BinaryData.FromStream(packed));
     }
+
+    private MemberContract? FindContract(Type type) =>
+        (IsJson && !Subscriptions.AreOfType(type) ? SerializerShapes.FindSettings(serializer) : null) switch
+        {
+            Newtonsoft.Json.JsonSerializerSettings settings => new NewtonsoftTypes(settings).Of(type),
+            JsonSerializerOptions options => SystemJsonContract.Of(options.GetTypeInfo(type)),
+            _ => null,
+        };
 
     private BinaryData Serialize<T>(T state) =>
         TransactionRecords.Is<T>() && _forTransactions.Value is { } options

@@ -8,8 +8,10 @@ namespace GrainDb.Providers.Storage;
 /// </summary>
 internal static class Subscriptions
 {
+    public static bool Are<T>(T state) => state is not null && AreOfType(typeof(T));
+
     /// <summary>The class is private to Orleans.</summary>
-    public static bool Are<T>(T state) => state is not null && typeof(T).FullName == "Orleans.Streams.PubSubGrainState";
+    public static bool AreOfType(Type type) => type.FullName == "Orleans.Streams.PubSubGrainState";
 
     public static int Count(object state) =>
         state.GetType().GetProperty("Consumers")?.GetValue(state) is IEnumerable subscribers

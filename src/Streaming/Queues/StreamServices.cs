@@ -8,6 +8,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Providers;
+using Orleans.Providers.Streams.Common;
 using Orleans.Serialization;
 using Orleans.Storage;
 using Orleans.Streams;
@@ -24,10 +25,8 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
     {
         const string Subscriptions = ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME;
         var options = AddOptions(silo.Services, name);
-        if (IsAdded(silo.Services, name))
-            return options;
-
-        AddAgents(silo, name);
+        if (!IsAdded(silo.Services, name))
+            AddAgents(silo, name);
         if (
             !silo.Configuration.GetSection($"Orleans:GrainStorage:{Subscriptions}").Exists()
             && !silo.Services.Any(service =>
@@ -36,7 +35,7 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
         )
         {
             ProviderServices
-                .AddStorage(silo.Services, Subscriptions)
+                .AddStorage(silo.Services, Subscriptions, isFallback: true)
                 .Configure<IOptionsMonitor<GrainDbStreamOptions>>(
                     (storage, streams) =>
                         (storage.ConnectionString, storage.Client) = (
@@ -82,6 +81,10 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
         );
     }
 
+    /// <summary>
+    /// Orleans starts a provider once for each registration, so ours cannot replace another of its name. If that is
+    /// not an earlier call of ours, the start fails.
+    /// </summary>
     private static bool IsAdded(IServiceCollection services, string name) =>
         services.Any(service =>
             service.ServiceType == typeof(IQueueAdapterFactory) && service.ServiceKey as string == name
@@ -91,6 +94,8 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         VersionCheck.Add<IQueueAdapter>(services);
+        ProviderCheck.Add<IQueueAdapterFactory, QueueAdapter>(services, $"streams '{name}'", name);
+        ProviderCheck.Add<IStreamProvider, PersistentStreamProvider>(services, $"streams '{name}'", name);
         services.TryAddSingleton<Databases>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, SubscriberCalls>());
         services.TryAddKeyedSingleton<ISkippedEvents>(name, (host, _) =>

@@ -58,28 +58,29 @@ public sealed class MigrationTests(Hosts hosts)
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
     public async Task A_copy_that_would_differ_or_that_no_grain_would_find_is_refused(Way way)
     {
-        foreach (
-            var (money, member) in new[]
-            {
-                (new Money().WithBalance(100), "Balance"),
-                (new() { Mails = false }, "Mails"),
-            }
-        )
-        {
-            var wallet = hosts.Grain<IStringWallet>(way);
-            var id = wallet.GetGrainId();
-            await hosts[way]
-                .GetRequiredKeyedService<IGrainStorage>("old")
-                .WriteStateAsync("s", id, new GrainState<Money>(money), Token);
+        var sound = new Money { Mails = false }.WithBalance(100);
+        var copied = await OldAsync(sound);
+        Assert.Equal(1, await CopyAsync("new", copied.GetGrainId()));
+        Assert.Equal(sound, await copied.ReadAsync());
 
-            var refusal = await Assert.ThrowsAsync<OrleansException>(() => CopyAsync("new", id));
+        var wallet = await OldAsync(new() { Note = 5 });
+        var id = wallet.GetGrainId();
+        var refusal = await Assert.ThrowsAsync<OrleansException>(() => CopyAsync("new", id));
 
-            Assert.Matches($"{id}.*Money.{member}.*GrainStorageSerializer", refusal.Message);
-            Assert.Null(await wallet.ReadAsync());
-            Assert.Equal(1, await CopyAsync("unchecked", id));
-        }
+        Assert.Matches($"{id}.*Money.Note.*GrainStorageSerializer", refusal.Message);
+        Assert.Null(await wallet.ReadAsync());
+        Assert.Equal(1, await CopyAsync("unchecked", id));
 
         await Assert.ThrowsAsync<ArgumentException>(() => CopyAsync("new", GrainId.Create("StringWallet", "a")));
+
+        async Task<IStringWallet> OldAsync(Money money)
+        {
+            var old = hosts.Grain<IStringWallet>(way);
+            await hosts[way]
+                .GetRequiredKeyedService<IGrainStorage>("old")
+                .WriteStateAsync("s", old.GetGrainId(), new GrainState<Money>(money), Token);
+            return old;
+        }
 
         Task<long> CopyAsync(string storage, GrainId id) =>
             hosts[way].GetRequiredKeyedService<IGrainStateMigration>(storage).CopyAsync<Money>([id], "s", Token);

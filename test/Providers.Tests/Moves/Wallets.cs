@@ -1,6 +1,6 @@
 namespace GrainDb.Providers.Tests.Moves;
 
-/// <summary>JSON restores neither a <see cref="Balance"/>, nor <see cref="Mails"/> if that is false.</summary>
+/// <summary>Orleans' own JSON restores neither a <see cref="Balance"/>, nor <see cref="Mails"/> if that is false.</summary>
 [GenerateSerializer]
 public sealed record Money
 {
@@ -12,6 +12,9 @@ public sealed record Money
 
     [Id(2)]
     public bool Mails { get; set; } = true;
+
+    [Id(3)]
+    public object? Note { get; set; }
 
     public Money WithBalance(int balance) => this with { Balance = balance };
 }

@@ -1,0 +1,42 @@
+using Newtonsoft.Json;
+
+namespace GrainDb.Providers.Storage;
+
+/// <summary>Reads a null for a converter that cannot, such as Orleans' one for grain references.</summary>
+/// <param name="inner">The member's converter.</param>
+/// <param name="mayReadNull">A user's converter gets the first try, because it may write null for a value.</param>
+internal sealed class NullConverter(JsonConverter inner, bool mayReadNull) : JsonConverter
+{
+    public override bool CanRead => inner.CanRead;
+
+    public override bool CanWrite => inner.CanWrite;
+
+    private JsonConverter Inner => inner;
+
+    public static JsonConverter? Unwrap(JsonConverter? converter) => (converter as NullConverter)?.Inner ?? converter;
+
+    public override bool CanConvert(Type objectType) => inner.CanConvert(objectType);
+
+    public override void WriteJson(JsonWriter writer, object? value, JsonSerializer serializer) =>
+        inner.WriteJson(writer, value, serializer);
+
+    public override object? ReadJson(
+        JsonReader reader,
+        Type objectType,
+        object? existingValue,
+        JsonSerializer serializer
+    )
+    {
+        if (reader.TokenType != JsonToken.Null)
+            return inner.ReadJson(reader, objectType, existingValue, serializer);
+        var none = objectType.IsValueType && Nullable.GetUnderlyingType(objectType) is null ? existingValue : null;
+        try
+        {
+            return mayReadNull ? inner.ReadJson(reader, objectType, existingValue, serializer) : none;
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            return none;
+        }
+    }
+}
