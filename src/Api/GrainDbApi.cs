@@ -185,6 +185,7 @@ public static class GrainDbApi
         new LeaseDirectoryApi(Get<ILeaseDirectory>()).Map(routes.Needing(Permission.Reader, Permission.Operator));
         new QueryApi(Get<IQueries>(), Get<TimeProvider>()).Map(forClients, Get<Operations>());
         new IndexesApi(Get<IIndexes>()).Map(routes.Needing(Permission.ScopedReader, Permission.Operator));
+        new UniqueRulesApi(Get<IUniqueRules>()).Map(routes.Needing(Permission.ScopedReader, Permission.Operator));
         new RegionsApi(Get<IRegions>()).Map(routes.Needing(Permission.Reader, Permission.Operator));
         routes.MapAccess(new ApiKeysApi(Get<IApiKeyStore>(), Get<TimeProvider>()), new AuditApi(Get<IAuditLog>()));
         routes.MapJoinTokens(new JoinTokensApi(app.Services.GetService<IJoinTokens>(), Get<TimeProvider>()));

@@ -32,6 +32,7 @@ internal static class NodeServices
         typeof(ILeaseDirectory),
         typeof(IQueries),
         typeof(IIndexes),
+        typeof(IUniqueRules),
         typeof(IOrderStore),
         typeof(IChangeFeed),
         typeof(IKeyspaceCatalog),

@@ -100,6 +100,12 @@ public static class Verbs
                 new ListIndexesVerb(),
                 new DeleteIndexVerb(),
             },
+            new Command("unique", "List, suspend and drop unique rules.\nExample: graindb unique list")
+            {
+                new ListUniqueRulesVerb(),
+                new SuspendUniqueRuleVerb(),
+                new DropUniqueRuleVerb(),
+            },
             new ImportVerb(),
             new ExportVerb(),
             new WatchVerb(),

@@ -11,8 +11,8 @@ public sealed partial class Keyspace<T>
 
     /// <summary>
     /// The same keyspace, whose puts throw <see cref="DuplicateValueException"/> if another key with the prefix has the
-    /// same fields, also in transactions. <b>The rule binds only writers that declare it</b>, so use the returned
-    /// object for every write. If the prefix has values already, call <see cref="VerifyUniqueAsync"/>.
+    /// same fields, also in transactions. The database then refuses puts of these keys without the rule. If the prefix
+    /// has values already, new values and lookups that find nobody fail until <see cref="VerifyUniqueAsync"/>.
     /// </summary>
     /// <param name="name">
     /// 1 to 64 of <c>a-z 0-9 - _ .</c>, and no other rule's in this keyspace. The rule keeps a key for each value under
@@ -26,16 +26,19 @@ public sealed partial class Keyspace<T>
     public Keyspace<T> WithUnique(string name, Key prefix, IReadOnlyList<Func<T, object?>> fields)
     {
         UniqueRule.RefuseSecond(Rules.Select(rule => rule.Name), name);
-        var added = UniqueRule.Of(name, new(Name, prefix.Bytes), fields, (key, value) =>
-            Format.Read(new(key.Bytes), UniqueStore.ToBlob(value))
+        var added = UniqueRule.Of(
+            name,
+            new(Name, prefix.Bytes),
+            fields,
+            () => Format.Shape,
+            (key, value) => Format.Read(new(key.Bytes), UniqueStore.ToBlob(value))
         );
         return new(Backend, View, Format) { LeaseId = LeaseId, Rules = [.. Rules, added] };
     }
 
     /// <summary>
     /// Reads the key that has a unique value. It needs no index, and sees every acknowledged write, whatever the level
-    /// of this keyspace's reads is. A value that was written without the rule is found only after
-    /// <see cref="VerifyUniqueAsync"/>.
+    /// of this keyspace's reads is.
     /// </summary>
     /// <param name="name">The name that <see cref="WithUnique"/> got.</param>
     /// <param name="fields">
@@ -43,6 +46,9 @@ public sealed partial class Keyspace<T>
     /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry; null if no key has the value, or if one of the fields is null.</returns>
+    /// <exception cref="GrainDbException">
+    /// <c>unique_rule_unverified</c>: it has found nobody, but a key may have the value without a reservation.
+    /// </exception>
     /// <exception cref="ValueFormatException">The owner's value is no <typeparamref name="T"/>.</exception>
     public async Task<Entry<T>?> GetByUniqueAsync(
         string name,
@@ -54,13 +60,15 @@ public sealed partial class Keyspace<T>
                 name,
                 fields,
                 async key => (await Backend.Keys.GetAsync(AtLeader, new(key.Bytes), asOf: null, cancellationToken)).Row,
+                snapshot: null,
                 cancellationToken
             )
         );
 
     /// <summary>
-    /// Reserves the values that were written without the rule, and deletes the reservations of values that no key has
-    /// any more. Run it when the rule is new, and after an import or a recovery. Writers can go on meanwhile.
+    /// Puts a rule in force: has the database refuse puts without it, reserves the values that were written without
+    /// it, and deletes the reservations of values that no key has any more. Run it as soon as all writers declare a new
+    /// rule, and to end a suspension.
     /// </summary>
     /// <param name="name">The name that <see cref="WithUnique"/> got.</param>
     /// <param name="cancellationToken">Ends the call. What it has done stays.</param>
@@ -83,17 +91,46 @@ public sealed partial class Keyspace<T>
         string name,
         IReadOnlyList<object?> fields,
         Func<RawKey, Task<StoredRow?>> read,
+        Func<string>? snapshot,
         CancellationToken cancellationToken
     )
     {
         var store = new UniqueStore(Backend, cancellationToken);
-        var found = await UniqueLookup.FindAsync(store, UniqueRule.Find(Rules, name), fields, read, UniqueStore.ToRow);
+        var found = await UniqueLookup.FindAsync(
+            store,
+            UniqueRule.Find(Rules, name),
+            fields,
+            read,
+            UniqueStore.ToRow,
+            snapshot
+        );
         return found?.Read;
     }
 
     /// <summary>Returns null if the value needs no reservation.</summary>
     internal UniquePut? ToUniquePut(Key key, Blob value) =>
         Rules.Length == 0 ? null : UniquePut.Of(Rules, new(Name, key.Bytes), UniqueStore.ToValue(value));
+
+    /// <summary>The rules that bind a key.</summary>
+    internal UniqueRule[] RulesOf(Key key) =>
+        Rules.Length == 0 ? [] : [.. Rules.Where(rule => rule.Covers(new(Name, key.Bytes)))];
+
+    private Task<WriteReply> PutUnderRulesAsync(
+        Key key,
+        Blob value,
+        TimeSpan? ttl,
+        string? expected,
+        RawRow? found,
+        CancellationToken cancellationToken
+    )
+    {
+        var put = ToUniquePut(key, value);
+        return Backend.UniqueRules.RunAsync(new UniqueStore(Backend, cancellationToken), RulesOf(key), () =>
+            put is null
+                ? SendPutAsync(key, value, ttl, expected, cancellationToken)
+                : PutUniqueAsync(put with { Expected = expected, Found = found }, value, ttl, cancellationToken)
+        );
+    }
 
     private async Task<WriteReply> PutUniqueAsync(
         UniquePut put,
@@ -114,7 +151,7 @@ public sealed partial class Keyspace<T>
                 result = await SendPutAsync(key, value, ttl, plan.Checks[put.Key], cancellationToken);
             else
             {
-                var request = store.ToRequest(plan).PutWithoutRules(this, key, value, ttl);
+                var request = store.ToRequest(plan).PutWithoutRules(this, ToChange(key, value, ttl));
                 var sent = await request.SendAsync(Backend, cancellationToken);
                 result = new(sent.IsCommitted ? sent.Version : null, LeaseDigest: null, Mismatch: null);
             }

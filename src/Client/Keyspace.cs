@@ -416,7 +416,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         return reply.Version;
     }
 
-    /// <summary>Returns the value that an update stores in the place of a row, or throws if it would lose something.</summary>
+    /// <summary>Returns what an update stores in the place of a row. Throws if it would lose something.</summary>
     private Blob Complete(Key key, Blob value, TimeSpan? ttl, StoredRow? replaced)
     {
         if (replaced is not { } row)
@@ -437,9 +437,16 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         RawRow? found,
         CancellationToken cancellationToken
     ) =>
-        ToUniquePut(key, value) is { } put
-            ? PutUniqueAsync(put with { Expected = expected, Found = found }, value, ttl, cancellationToken)
-            : SendPutAsync(key, value, ttl, expected, cancellationToken);
+        Rules.Length == 0
+            ? SendPutAsync(key, value, ttl, expected, cancellationToken)
+            : PutUnderRulesAsync(key.Copy(), value, ttl, expected, found, cancellationToken);
+
+    private KeyChange ToChange(Key key, Blob value, TimeSpan? ttl) =>
+        new(new(Name, key), value, ttl)
+        {
+            Lease = LeaseId,
+            UniqueRules = Backend.UniqueRules.NamesOf(Rules, new(Name, key.Bytes)),
+        };
 
     private Task<WriteReply> SendPutAsync(
         Key key,
@@ -449,7 +456,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         CancellationToken cancellationToken
     ) =>
         Backend.Keys.WriteAsync(
-            new(new(Name, key), value, ttl) { Lease = LeaseId },
+            ToChange(key, value, ttl),
             expected == UniquePut.Absent ? new(Exists: false) : new(expected),
             View.Session,
             cancellationToken

@@ -24,6 +24,9 @@ public sealed class Transaction
     private readonly TransactionOptions _options;
     private readonly TransactionAttempts<QualifiedKey> _attempts;
     private readonly TransactionReads _reads = new();
+
+    /// <summary>The unique rules that bind its puts. Guarded by itself.</summary>
+    private readonly HashSet<UniqueRule> _rules;
     private Session? _session;
 
     private Transaction(
@@ -31,9 +34,11 @@ public sealed class Transaction
         IOpenTransaction open,
         TransactionCalls calls,
         TransactionOptions options,
-        TransactionAttempts<QualifiedKey> attempts
+        TransactionAttempts<QualifiedKey> attempts,
+        HashSet<UniqueRule> rules
     )
     {
+        _rules = rules;
         _backend = backend;
         Open = open;
         _calls = calls;
@@ -94,6 +99,7 @@ public sealed class Transaction
                 name,
                 fields,
                 key => ReadAsync(keyspace.View, new(key.Bytes), cancellationToken),
+                () => ReadTimestamp,
                 cancellationToken
             );
             _reads.Note(keyspace, row);
@@ -213,12 +219,28 @@ public sealed class Transaction
         );
     }
 
-    /// <summary>Begins a transaction, runs the delegate, waits for its calls, and commits.</summary>
-    internal static async Task<T> AttemptAsync<T>(
+    /// <summary>Runs the delegate, and again if this client's knowledge of its unique rules was outdated.</summary>
+    internal static Task<T> AttemptAsync<T>(
         IBackend backend,
         Func<Transaction, Task<T>> work,
         TransactionOptions options,
         TransactionAttempts<QualifiedKey> attempts,
+        CancellationToken cancellationToken
+    )
+    {
+        var rules = new HashSet<UniqueRule>();
+        return backend.UniqueRules.RunAsync(new UniqueStore(backend, cancellationToken), rules, () =>
+            RunOnceAsync(backend, work, options, attempts, rules, cancellationToken)
+        );
+    }
+
+    /// <summary>Begins a transaction, runs the delegate, waits for its calls, and commits.</summary>
+    private static async Task<T> RunOnceAsync<T>(
+        IBackend backend,
+        Func<Transaction, Task<T>> work,
+        TransactionOptions options,
+        TransactionAttempts<QualifiedKey> attempts,
+        HashSet<UniqueRule> rules,
         CancellationToken cancellationToken
     )
     {
@@ -227,7 +249,7 @@ public sealed class Transaction
         using var open = await backend.Transactions.BeginAsync(options, claim, calls.Fail, cancellationToken);
         attempts.NoteBegin(couldQueue: claim is not { Keys: [_, ..] } || open.HasClaim);
 
-        var transaction = new Transaction(backend, open, calls, options, attempts);
+        var transaction = new Transaction(backend, open, calls, options, attempts, rules);
         var isCommitSent = false;
         try
         {
@@ -309,24 +331,38 @@ public sealed class Transaction
         await _calls.WriteAsync(keyspace.Name, unique is null ? key.ToBase64() : null, async () =>
         {
             var completed = _reads.Complete(keyspace, write, ttl);
-            if (unique is not null)
-                await ReserveAsync(keyspace.View, unique, cancellationToken);
+            if (write.Value is not null && keyspace.RulesOf(write.Key.Key) is [_, ..] rules)
+                completed = await ObeyAsync(keyspace.View, completed, rules, unique, cancellationToken);
             await SendAsync(completed, cancellationToken);
         });
     }
 
-    private async Task ReserveAsync(ReadView view, UniquePut put, CancellationToken cancellationToken)
+    /// <summary>Writes the reservations of a put, if it has any, and returns it with the names of its rules.</summary>
+    private async Task<KeyChange> ObeyAsync(
+        ReadView view,
+        KeyChange write,
+        UniqueRule[] rules,
+        UniquePut? put,
+        CancellationToken cancellationToken
+    )
     {
-        var reservations = await UniqueWrite.ReserveAsync(
-            new UniqueStore(_backend, cancellationToken),
-            put,
-            async key => UniqueStore.ToRow(await ReadAsync(view, new(key.Bytes), cancellationToken))
-        );
-        foreach (var (key, owner) in reservations)
+        lock (_rules)
+            _rules.UnionWith(rules);
+        var store = new UniqueStore(_backend, cancellationToken);
+        await store.Registry.LearnAsync(store, rules);
+        if (put is not null)
         {
-            var name = new QualifiedKey(key.Keyspace, new(key.Bytes));
-            await SendAsync(new(name, UniqueStore.ToBlob(owner!), Ttl: null), cancellationToken);
+            var reservations = await UniqueWrite.ReserveAsync(store, put, async key =>
+                UniqueStore.ToRow(await ReadAsync(view, new(key.Bytes), cancellationToken))
+            );
+            foreach (var (key, owner) in reservations)
+                await SendAsync(UniqueStore.ToChange(key, owner!), cancellationToken);
         }
+
+        return write with
+        {
+            UniqueRules = store.Registry.NamesOf(rules, new(view.Keyspace, write.Key.Key.Bytes)),
+        };
     }
 
     private Task SendAsync(KeyChange change, CancellationToken cancellationToken)

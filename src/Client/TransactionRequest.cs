@@ -137,9 +137,12 @@ public sealed class TransactionRequest : IJsonOnDeserializing
         return Write(new(NameOf(keyspace, key), blob, ttl) { Lease = keyspace.LeaseId }, keyspace.Rules);
     }
 
-    /// <summary>For a put whose reservations the request has already.</summary>
-    internal TransactionRequest PutWithoutRules<T>(Keyspace<T> keyspace, Key key, Blob blob, TimeSpan? ttl) =>
-        Write(new(NameOf(keyspace, key), blob, ttl) { Lease = keyspace.LeaseId }, rules: []);
+    /// <summary>For a reservation, and for a put whose reservations the request has already.</summary>
+    internal TransactionRequest PutWithoutRules<T>(Keyspace<T> keyspace, KeyChange put)
+    {
+        NameOf(keyspace, put.Key.Key);
+        return Write(put, rules: []);
+    }
 
     /// <summary>Deletes a key, whether or not it exists.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
@@ -184,7 +187,21 @@ public sealed class TransactionRequest : IJsonOnDeserializing
             throw new InvalidOperationException($"{nameof(IsRepetition)} needs an {nameof(IdempotencyKey)}.");
         backend.RequireSameHost(_firstBackend ?? backend);
 
-        var writes = _writes.ConvertAll(each => each.Change);
+        if (_writes.TrueForAll(static each => each.Rules.Length == 0))
+            return await SendOnceAsync(backend, _checks, _writes.ConvertAll(each => each.Change), cancellationToken);
+        var store = new UniqueStore(backend, cancellationToken);
+        var binding = _writes.SelectMany(each => each.Rules.Where(rule => rule.Covers(ToRawKey(each.Change.Key))));
+        return await store.Registry.RunAsync(store, [.. binding.Distinct()], () =>
+            SendUnderRulesAsync(backend, store, cancellationToken)
+        );
+    }
+
+    private async Task<TransactionResult> SendUnderRulesAsync(
+        IBackend backend,
+        UniqueStore store,
+        CancellationToken cancellationToken
+    )
+    {
         List<UniquePut> puts = [];
         foreach (var (change, rules) in _writes)
         {
@@ -193,10 +210,12 @@ public sealed class TransactionRequest : IJsonOnDeserializing
         }
 
         if (puts.Count == 0)
-            return await SendOnceAsync(backend, _checks, writes, cancellationToken);
+            return await SendOnceAsync(backend, _checks, [.. NamedWrites()], cancellationToken);
 
-        var store = new UniqueStore(backend, cancellationToken);
-        var written = writes.Where(each => each.Increment is null).ToDictionary(each => ToRawKey(each.Key), ToRawValue);
+        var written = _writes
+            .Select(each => each.Change)
+            .Where(each => each.Increment is null)
+            .ToDictionary(each => ToRawKey(each.Key), ToRawValue);
         TransactionResult? result = null;
         try
         {
@@ -213,7 +232,7 @@ public sealed class TransactionRequest : IJsonOnDeserializing
                 result = await SendOnceAsync(
                     backend,
                     [.. _checks, .. added._checks],
-                    [.. writes, .. added._writes.Select(each => each.Change)],
+                    [.. NamedWrites(), .. added._writes.Select(each => each.Change)],
                     cancellationToken
                 );
                 return result.IsCommitted || result.FailedChecks.Count > 0;
@@ -230,6 +249,15 @@ public sealed class TransactionRequest : IJsonOnDeserializing
         }
 
         return result!;
+
+        // A rule can register itself during the call.
+        IEnumerable<KeyChange> NamedWrites() =>
+            _writes.Select(each =>
+                each.Change with
+                {
+                    UniqueRules = store.Registry.NamesOf(each.Rules, ToRawKey(each.Change.Key)),
+                }
+            );
     }
 
     private static RawKey ToRawKey(QualifiedKey key) => new(key.Keyspace, key.Key.Bytes);

@@ -19,6 +19,18 @@ internal sealed class UniqueStore(IBackend backend, CancellationToken cancellati
     /// <summary>A key's keyspace as bytes, without the caller's rules, lease and level of reads.</summary>
     public Keyspace<Blob> KeyspaceOf(RawKey key) => new(backend, key.Keyspace, BlobFormat.Instance);
 
+    public UniqueRegistry Registry => backend.UniqueRules;
+
+    public static KeyChange ToChange(RawKey reservation, RawValue owner) =>
+        new(new(reservation.Keyspace, new(reservation.Bytes)), ToBlob(owner), Ttl: null)
+        {
+            UniqueRules = owner.UniqueRule,
+        };
+
+    public IUniqueStore WithoutCancellation() => new UniqueStore(backend, CancellationToken.None);
+
+    public Task<T> CallAsync<T>(Func<CancellationToken, Task<T>> call) => call(cancellationToken);
+
     public TransactionRequest ToRequest(UniquePlan plan)
     {
         var request = new TransactionRequest();
@@ -35,7 +47,7 @@ internal sealed class UniqueStore(IBackend backend, CancellationToken cancellati
             if (value is null)
                 request.Delete(KeyspaceOf(key), new(key.Bytes));
             else
-                request.Put(KeyspaceOf(key), new(key.Bytes), ToBlob(value));
+                request.PutWithoutRules(KeyspaceOf(key), ToChange(key, value));
         }
 
         return request;

@@ -105,6 +105,7 @@ internal static class EngineServices
         services.Offer<ILeaseDirectory>(node => node.Requests.LeaseDirectory);
         services.Offer<IQueries>(node => node.Queries.Store);
         services.Offer<IIndexes>(node => node.Queries.Indexes);
+        services.Offer<IUniqueRules>(node => node.Requests.UniqueRules);
         services.Offer<IRecovery>(node => node.Repairs.Recovery);
         services.Offer<IRangeDamage>(node => node.Repairs.Damage);
         services.Offer(node => node.Requests.Context.Commits);

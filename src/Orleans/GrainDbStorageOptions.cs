@@ -38,7 +38,7 @@ public sealed class GrainDbStorageOptions() : GrainDbProviderOptions("orleans-st
 
     /// <summary>
     /// Lets the write of a state throw <see cref="DuplicateStateException"/> if another grain of its type has the same
-    /// fields. <b>The rule binds only silos that declare it.</b> If such states exist already, call
+    /// fields. If such states exist already, new values are refused until
     /// <see cref="IGrainStateQueries.VerifyUniqueAsync"/>. The silo does not start if the state is transactional.
     /// </summary>
     /// <typeparam name="TGrain">The grain's interface; or its class, if several have that interface.</typeparam>

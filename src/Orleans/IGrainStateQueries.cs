@@ -37,8 +37,8 @@ public interface IGrainStateQueries
     Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Reads the state that has a unique value. It needs no index, and works with every serializer. A state that was
-    /// written without the rule is found only after <see cref="VerifyUniqueAsync"/>.
+    /// Reads the state that has a unique value. It needs no index, and works with every serializer. If it finds
+    /// none while the rule is not verified, it fails with <c>unique_rule_unverified</c>.
     /// </summary>
     /// <typeparam name="TState">Type of the state, as the rule has it.</typeparam>
     /// <param name="name">The name that <see cref="GrainDbStorageOptions.AddUnique"/> got.</param>
@@ -54,9 +54,9 @@ public interface IGrainStateQueries
     ) => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetByUniqueAsync)}.");
 
     /// <summary>
-    /// Reserves the values of states that were written without a unique rule, and deletes the reservations of values
-    /// that no state has any more. Run it when the rule is new, and after a migration or a recovery. Grains can write
-    /// meanwhile.
+    /// Puts a unique rule in force: has the database refuse writes without it, reserves the values of states that were
+    /// written without it, and deletes the reservations of values that no state has any more. Run it as soon as all
+    /// silos declare a new rule, and when a migration has copied all states.
     /// </summary>
     /// <param name="name">The name that <see cref="GrainDbStorageOptions.AddUnique"/> got.</param>
     /// <param name="cancellationToken">Ends the call. What it has done stays.</param>

@@ -145,6 +145,11 @@ public sealed class Hosts : IAsyncLifetime
                         .AddGrainDbGrainStorage("new", options =>
                             (options.ConnectionString, options.MigrateFrom) = (connection, "old")
                         )
+                        .AddGrainDbGrainStorage("members", options =>
+                        {
+                            (options.ConnectionString, options.MigrateFrom) = (connection, "old");
+                            options.AddUnique<IMovedMemberGrain, Member>("moved", "member", [member => member.Email]);
+                        })
                         .AddTestStreams("events", connection)
                         .AddTestStreams("batched", connection, agent => agent.BatchContainerBatchSize = 4)
                         .AddTestStreams("skipping", connection, agent =>

@@ -133,13 +133,9 @@ public sealed class LostAnswerTests(Hosts hosts) : IDisposable
     {
         var silo = hosts[Way.Network];
         var states = new StateFormat(table, silo.GetRequiredService<IGrainStorageSerializer>());
+        var unique = new UniqueStates(states, [], isMigrating: false, silo, "Default");
         return new(
-            new GrainDbGrainStorage(
-                states,
-                new(states, old: null, checksCopies: true, silo),
-                new(states, [], silo, "Default"),
-                silo
-            ),
+            new GrainDbGrainStorage(states, new(states, unique, old: null, checksCopies: true, silo), unique, silo),
             GrainId.Create("slot", "a")
         );
     }

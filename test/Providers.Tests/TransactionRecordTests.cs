@@ -132,7 +132,8 @@ public sealed class TransactionRecordTests(Hosts hosts)
     private GrainDbGrainStorage StorageOn(IGrainStorageSerializer serializer)
     {
         var format = new StateFormat(hosts.NewTable(Way.OwnNode), serializer);
-        return new(format, new(format, null, false, Silo), new(format, [], Silo, "records"), Silo);
+        var unique = new UniqueStates(format, [], isMigrating: false, Silo, "records");
+        return new(format, new(format, unique, null, false, Silo), unique, Silo);
     }
 
     private sealed class UsersOwn(IGrainStorageSerializer json) : IGrainStorageSerializer

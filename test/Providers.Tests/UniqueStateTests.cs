@@ -1,4 +1,5 @@
 using GrainDb.Client;
+using GrainDb.Client.Core.Backend;
 using Orleans.Storage;
 using Orleans.Streams;
 
@@ -43,6 +44,11 @@ public sealed class MemberGrain([PersistentState("member")] IPersistentState<Mem
 
     public Task ClearAsync() => member.ClearStateAsync();
 }
+
+public interface IMovedMemberGrain : IGrainWithStringKey;
+
+/// <summary>Its storage copies from an old one. The test calls that storage itself.</summary>
+public sealed class MovedMemberGrain : Grain, IMovedMemberGrain;
 
 /// <summary>The shared silos declare the rule <c>email</c> for <see cref="IMemberGrain"/>.</summary>
 public sealed class UniqueStateTests(Hosts hosts)
@@ -160,8 +166,16 @@ public sealed class UniqueStateTests(Hosts hosts)
         await gone.WriteAsync($"old{_email}");
         await gone.ClearAsync();
         Assert.True(await rows.ExistsAsync(ReservationOf($"old{_email}"), Token));
+        var bare = await Assert.ThrowsAsync<GrainDbException>(() => rows.PutAsync(KeyOf(first), "{}", null, Token));
+        Assert.Equal("unique_rule_required", bare.Code);
+
+        // A suspension would stop the other tests, so these puts claim to obey the rule.
+        var rule = $"email.{Convert.ToHexStringLower(Sha256($"{way}/unique/values/"))[..12]}";
         foreach (var grain in new[] { first, second })
-            await rows.PutAsync($"{way}/{grain.GetGrainId()}/member", $$"""{"Email":"{{_email}}"}""", null, Token);
+        {
+            var put = new KeyChange(new(rows.Name, KeyOf(grain)), $$"""{"Email":"{{_email}}"}""", Ttl: null);
+            await db.Backend.Keys.WriteAsync(put with { UniqueRules = rule }, default, session: null, Token);
+        }
 
         var duplicates = await hosts[way].GetRequiredService<IGrainStateQueries>().VerifyUniqueAsync("email", Token);
 
@@ -173,11 +187,51 @@ public sealed class UniqueStateTests(Hosts hosts)
         );
         await Assert.ThrowsAsync<DuplicateStateException>(() => gone.WriteAsync(_email));
 
-        string ReservationOf(string email) =>
-            $"{way}/unique/values/email/"
-            + Convert.ToHexStringLower(
-                System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(email))
-            );
+        string KeyOf(IMemberGrain grain) => $"{way}/{grain.GetGrainId()}/member";
+
+        string ReservationOf(string email) => $"{way}/unique/values/email/{Convert.ToHexStringLower(Sha256(email))}";
+
+        static byte[] Sha256(string text) =>
+            System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(text));
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_migration_takes_no_new_value_before_its_verification_and_no_copy_is_refused(Way way)
+    {
+        var services = hosts[way];
+        var (old, storage) = (
+            services.GetRequiredKeyedService<IGrainStorage>("old"),
+            services.GetRequiredKeyedService<IGrainStorage>("members")
+        );
+        var ids = Enumerable.Range(0, 4).Select(_ => hosts.Grain<IMovedMemberGrain>(way).GetGrainId()).ToList();
+        foreach (var (id, email) in ids.Zip([_email, _email, $"late{_email}"]))
+            await old.WriteStateAsync("member", id, new GrainState<Member>(new() { Email = email }));
+
+        Assert.Equal(
+            "unique_rule_unverified",
+            (await Assert.ThrowsAsync<GrainDbStorageException>(() => SignUpAsync(_email))).Code
+        );
+        await CopyAsync(ids[0]);
+        Assert.Empty(
+            await services.GetRequiredKeyedService<IGrainStateQueries>("members").VerifyUniqueAsync("moved", Token)
+        );
+
+        Assert.Equal((_email, $"late{_email}"), (await CopyAsync(ids[1]), await CopyAsync(ids[2])));
+        Assert.Equal(ids[0], (await Assert.ThrowsAsync<DuplicateStateException>(() => SignUpAsync(_email))).Owner);
+        Assert.Equal(
+            ids[2],
+            (await Assert.ThrowsAsync<DuplicateStateException>(() => SignUpAsync($"late{_email}"))).Owner
+        );
+
+        Task SignUpAsync(string email) =>
+            storage.WriteStateAsync("member", ids[3], new GrainState<Member>(new() { Email = email }));
+
+        async Task<string?> CopyAsync(GrainId id)
+        {
+            var state = new GrainState<Member>(new());
+            await storage.ReadStateAsync("member", id, state);
+            return state.State!.Email;
+        }
     }
 
     [Theory, OnlyInCi]

@@ -494,6 +494,20 @@ internal static class ErrorTable
             "The index is not ready",
             "It is being built, or has not caught up in time, and the query could not scan in its place. Retry later."
         ),
+        NotApplied(
+            ErrorCode.UniqueRuleRequired,
+            "unique_rule_required",
+            409,
+            "The write does not obey a unique rule",
+            "A rule binds the key. Write through a program that declares the rule, or suspend the rule for an import."
+        ),
+        NotApplied(
+            ErrorCode.UniqueRuleUnverified,
+            "unique_rule_unverified",
+            409,
+            "The unique rule is not verified",
+            "Keys may have values without reservations, so the rule cannot tell which values are free. Verify it."
+        ),
     ];
 
     private static readonly ErrorRow[] ByCode = Index();

@@ -116,7 +116,10 @@ internal sealed class BatchBinder(
             options.MaxValueBytes
         );
         var condition = EntityTags.ParseWriteCondition(put.IfMatch, put.IfNoneMatch, quoted: false);
-        var write = TimeToLive.Parse(put.Ttl).Put(key, value, contentType, condition);
+        var write = TimeToLive
+            .Parse(put.Ttl)
+            .Put(key, value, contentType, condition)
+            .Obeying(UniqueNames.Parse(put.Unique));
         return new BatchStep(keyspace, key, write, Timestamp.Zero, Failure: null);
     }
 
@@ -133,6 +136,7 @@ internal sealed class BatchBinder(
     {
         RequireValues(keyspace);
         RefuseConditions(put.IfMatch ?? put.IfNoneMatch);
+        UniqueNames.RefuseEventual(put.Unique);
         var (name, key) = JsonOperands.Address(put.Keyspace!, put.Key, put.Key64, write: true);
         var (value, contentType) = JsonOperands.Stored(
             put.Value,

@@ -62,6 +62,7 @@ internal static class KeyRoutes
             )
             .WithQuery(KeyWrites.TimeToLiveParameter, KeyRouteDocs.TimeToLiveText)
             .WithQuery(LeasedPuts.Parameter, LeasedPuts.Text)
+            .WithQuery(UniqueNames.Parameter, UniqueNames.Text)
             .WithHeader(
                 KeyHeaders.ExpiresAt,
                 "On eventual keyspaces: when the value expires, RFC 3339, as a read gave it. Overrides ttl."
@@ -78,7 +79,12 @@ internal static class KeyRoutes
             .WithResponseHeader("ETag", "The new version in quotes.")
             .WithResponseHeader(KeyHeaders.LeaseDigest, "The digest of the key's lease; absent for none.")
             .WithWriteHeaders()
-            .WithErrors([.. KeyRouteDocs.WriteErrors, ErrorCode.LeaseEnded, ErrorCode.TransactionConflict]);
+            .WithErrors([
+                .. KeyRouteDocs.WriteErrors,
+                .. UniqueNames.Errors,
+                ErrorCode.LeaseEnded,
+                ErrorCode.TransactionConflict,
+            ]);
 
     private static void MapDelete(IEndpointRouteBuilder routes, RequestDelegate delete, bool inPath) =>
         routes

@@ -19,8 +19,9 @@ internal static class KeyWrites
             throw BadInput.Unsupported($"Only puts of eventual keys take {KeyHeaders.ExpiresAt}; use ttl=keep.");
         var timeToLive = TimeToLive.Parse(request.Query.Text(TimeToLiveParameter));
         var contentType = MediaType.Check(Headers.Single(context.Request.Headers.ContentType, "Content-Type"));
+        var rules = UniqueNames.Parse(request.Query.Text(UniqueNames.Parameter));
         var value = await BodyReader.ReadAsync(context, maxValueBytes, ErrorCode.ValueTooLarge);
-        return Sign(context, timeToLive.Put(key, value, contentType, condition));
+        return Sign(context, timeToLive.Put(key, value, contentType, condition).Obeying(rules));
     }
 
     public static KeyWrite ReadDelete(HttpContext context, KeyRequest request)

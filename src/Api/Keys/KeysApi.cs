@@ -33,6 +33,7 @@ internal sealed class KeysApi(
             KeyRequest.Key64Parameter,
             KeyWrites.TimeToLiveParameter,
             LeasedPuts.Parameter,
+            UniqueNames.Parameter,
             Consistency.Parameter,
             KeyRequest.ExplainParameter
         );
@@ -40,7 +41,11 @@ internal sealed class KeysApi(
         if (keyspace.Family == KeyspaceFamily.Eventual && address.Query.Has(LeasedPuts.Parameter))
             throw BadInput.Unsupported("Only keys of strong keyspaces can belong to a lease.");
         if (keyspace.Family == KeyspaceFamily.Eventual)
+        {
+            UniqueNames.RefuseEventual(address.Query.Text(UniqueNames.Parameter));
             return await eventual.PutAsync(context, address, keyspace);
+        }
+
         var request = KeyRequest.Of(context, address, write: true);
         var lease = LeasedPuts.Read(request);
         var write = await KeyWrites.ReadPutAsync(context, request, options.MaxValueBytes);

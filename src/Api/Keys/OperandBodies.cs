@@ -37,4 +37,7 @@ internal abstract record PutOperand : KeyOperand
 
     [Description("Time to live, like 60s, 15m, 1h or 7d; or keep, for the expiry that a strong key has.")]
     public string? Ttl { get; set; }
+
+    [Description(UniqueNames.Text)]
+    public string? Unique { get; set; }
 }

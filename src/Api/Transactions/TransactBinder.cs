@@ -254,7 +254,10 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         );
         return new TransactWrite(
             keyspace,
-            TimeToLive.Parse(put.Ttl).Put(key, value, contentType, WriteCondition.None),
+            TimeToLive
+                .Parse(put.Ttl)
+                .Put(key, value, contentType, WriteCondition.None)
+                .Obeying(UniqueNames.Parse(put.Unique)),
             Increment: null
         )
         {

@@ -64,7 +64,13 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
 
     public async ValueTask<Failure?> PutAsync(HttpContext context)
     {
-        var request = Read(context, write: true, KeyRequest.Key64Parameter, KeyWrites.TimeToLiveParameter);
+        var request = Read(
+            context,
+            write: true,
+            KeyRequest.Key64Parameter,
+            KeyWrites.TimeToLiveParameter,
+            UniqueNames.Parameter
+        );
         var write = await KeyWrites.ReadPutAsync(context, request, options.MaxValueBytes);
         if (
             await transactions.WriteAsync(

@@ -107,6 +107,7 @@ internal static class TransactionRoutes
                 .. Calls,
                 .. Bodies,
                 .. Open,
+                .. UniqueNames.Errors,
                 ErrorCode.VersionMismatch,
                 ErrorCode.KeyspaceNotFound,
                 ErrorCode.Forbidden,
@@ -198,6 +199,7 @@ internal static class TransactionRoutes
                     + "against the snapshot and the transaction's own writes, and again at the commit."
             )
             .WithQuery(KeyWrites.TimeToLiveParameter, KeyRouteDocs.TimeToLiveText)
+            .WithQuery(UniqueNames.Parameter, UniqueNames.Text)
             .WithWriteConditions()
             .WithValueBody()
             .WithAnswer(StatusCodes.Status204NoContent, "The write is accepted. It has no version before the commit.")
@@ -251,6 +253,7 @@ internal static class TransactionRoutes
                 ErrorCode.TransactionConflict,
                 ErrorCode.TransactionTooLarge,
                 ErrorCode.NotAnInteger,
+                .. UniqueNames.Errors,
                 ErrorCode.LeaseEnded,
                 ErrorCode.MemoryFull,
             ]);

@@ -32,7 +32,8 @@ internal sealed class BufferedWrites
             // The caller may use its buffers again once the call has returned.
             var name = write.Key.Copy();
             var copy = value is { } put ? put with { Bytes = put.Bytes.ToArray() } : value;
-            return _writes.Count < MaxCount && _writes.TryAdd(name, new(name, copy, write.Ttl));
+            return _writes.Count < MaxCount
+                && _writes.TryAdd(name, new(name, copy, write.Ttl) { UniqueRules = write.UniqueRules });
         }
     }
 

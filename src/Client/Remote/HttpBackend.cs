@@ -1,5 +1,6 @@
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Leasing;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Client.Http;
 
 namespace GrainDb.Client.Remote;
@@ -20,6 +21,9 @@ internal sealed class HttpBackend(Transport transport) : IBackend
     public ITransactionBackend Transactions { get; } = new HttpTransactions(transport);
 
     public ICatalogBackend Catalog { get; } = new HttpCatalog(transport);
+
+    public UniqueRegistry UniqueRules { get; } =
+        new(new HttpUniqueRules(transport), transport.Time, () => transport.Timeout);
 
     public ILeaseBackend Leases { get; } = new HttpLeases(transport);
 

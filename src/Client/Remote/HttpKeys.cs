@@ -41,6 +41,8 @@ internal sealed class HttpKeys(Transport transport) : IKeyBackend
         var path = Call.WithTimeToLive(key.PathBelow(Route, keyspace), change.Ttl);
         if (change.Lease is { } lease)
             path = Call.WithQuery(path, $"lease={Uri.EscapeDataString(lease)}");
+        if (change.UniqueRules is { } rules)
+            path = Call.WithQuery(path, $"unique={rules}");
         var method = change.Value is null ? HttpMethod.Delete : HttpMethod.Put;
         var call = Call.Write(method, path, idempotencyKey: null, change.Value?.Bytes, change.Value?.MediaType, session)
             .Named(change.Operation, keyspace)

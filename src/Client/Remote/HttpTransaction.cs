@@ -144,7 +144,10 @@ internal sealed class HttpTransaction : IOpenTransaction
         }
 
         var method = change.Value is null ? HttpMethod.Delete : HttpMethod.Put;
-        var call = _link.Ask(method, Call.WithTimeToLive(PathOf(key), change.Ttl), change.Value);
+        var path = Call.WithTimeToLive(PathOf(key), change.Ttl);
+        if (change.UniqueRules is { } rules)
+            path = Call.WithQuery(path, $"unique={rules}");
+        var call = _link.Ask(method, path, change.Value);
         (await _transport.SendAsync(call.Named(change.Operation, key.Keyspace), cancellationToken)).Require();
         if (call.MayArriveAgain)
             _unsettled[key] = true;

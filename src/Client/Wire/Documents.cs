@@ -182,6 +182,7 @@ internal readonly record struct RangeStart(long Id, string Start64, bool Leads);
 [JsonSerializable(typeof(ScanPage))]
 [JsonSerializable(typeof(QueryPage))]
 [JsonSerializable(typeof(IndexDocument))]
+[JsonSerializable(typeof(Core.Backend.RuleStatus))]
 [JsonSerializable(typeof(CountPage))]
 [JsonSerializable(typeof(DeletedPage))]
 [JsonSerializable(typeof(HistoryPage))]

@@ -126,6 +126,8 @@ internal static class TransactionBodies
             json.WriteNumber("by"u8, amount);
         if (change.Lease is { } lease)
             json.WriteString("lease"u8, lease);
+        if (change.UniqueRules is { } rules)
+            json.WriteString("unique"u8, rules);
         if (change.Ttl is { } ttl)
             json.WriteString("ttl"u8, Ttl.Format(ttl));
         json.WriteEndObject();

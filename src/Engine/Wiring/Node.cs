@@ -23,7 +23,9 @@ internal sealed class Node : IDisposable
         Mail = new(
             new(host.Settings.Name, host.Carrier, dispatcher, host.Bounds.Mail, host.Scheduler, host.Secrets, host.Time)
         );
-        Replicas = new(host, host.Taps.Recovery(Reports), Mail);
+        Replicas = new(host, host.Taps.Recovery(Reports), Mail, name =>
+            Control!.View.Current?.FindKeyspace(name)?.Keyspace
+        );
         Control = new(host, Replicas, Mail);
         Reads = new(host.Nodes, Replicas.Strong, Control.View);
         Requests = new(host, Replicas, Control, Reads);

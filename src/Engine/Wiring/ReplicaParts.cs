@@ -7,6 +7,7 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal.Journals;
+using GrainDb.Interfaces.Keyspaces;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Wiring;
@@ -16,7 +17,12 @@ internal sealed class ReplicaParts
 {
     private long _runFailures;
 
-    public ReplicaParts(NodeEnvironment host, ITransactionRecovery recovery, Mailbox mail)
+    public ReplicaParts(
+        NodeEnvironment host,
+        ITransactionRecovery recovery,
+        Mailbox mail,
+        Func<string, KeyspaceDescriptor?> findKeyspace
+    )
     {
         var (node, scheduler, time, logger) = (host.Settings, host.Scheduler, host.Time, host.Log<NodeStorage>());
         Storage = new(node, host.Storage, host.Bounds.Journal, host.Files, host.Nodes.NewId, logger, host.Ownership);
@@ -46,6 +52,7 @@ internal sealed class ReplicaParts
             loading,
             host.Replication,
             recovery,
+            findKeyspace,
             host.Taps.ReplicaTime(time),
             host.Log<ReplicaHost>()
         );

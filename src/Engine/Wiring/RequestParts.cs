@@ -46,6 +46,7 @@ internal sealed class RequestParts : IDisposable
         );
         Keys = new(view, control.Requests, nodes, leaders, router, reads, control.Fence, Refusals, Context, time);
         Lookups = new(router, reads);
+        UniqueRules = new(control.Catalog, control.Requests, new(nodes, router, clock, time), nodes, clock, time);
         Feeds = new(view, control.Requests, router, nodes, clock, time);
 
         Open = new(Context, new(host.Storage.TransitBytes));
@@ -85,6 +86,8 @@ internal sealed class RequestParts : IDisposable
     public KeyValueStore Keys { get; }
 
     public KeyLookups Lookups { get; }
+
+    public UniqueDirectory UniqueRules { get; }
 
     public ChangeFeed Feeds { get; }
 

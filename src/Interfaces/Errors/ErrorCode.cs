@@ -205,4 +205,10 @@ public enum ErrorCode
     /// A write is committed, but fewer replicas have confirmed it than its level names. Never sent to another node.
     /// </summary>
     LevelNotReached,
+
+    /// <summary>The put does not name a unique rule that binds its key. Nodes of 0.7.0 never get this code.</summary>
+    UniqueRuleRequired,
+
+    /// <summary>A unique rule that is not verified takes no new values. Nodes of 0.7.0 never get this code.</summary>
+    UniqueRuleUnverified,
 }

@@ -91,6 +91,13 @@ public sealed record KeyWrite(
     [Id(9)]
     public string? LeaseDigest { get; init; }
 
+    /// <summary>The unique rules that a put obeys, as its writer says; null for none. They are not stored.</summary>
+    [Id(10)]
+    public string[]? UniqueRules { get; init; }
+
+    /// <summary>The same put with <see cref="UniqueRules"/>. Most puts have none, and need no copy.</summary>
+    internal KeyWrite Obeying(string[]? rules) => rules is null ? this : this with { UniqueRules = rules };
+
     /// <summary>The same write with a fixed expiry, which does not depend on the commit timestamp.</summary>
     /// <param name="expiresAt">When it expires; zero for never.</param>
     /// <param name="now">A moment before the commit.</param>

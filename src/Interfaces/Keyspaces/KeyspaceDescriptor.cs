@@ -155,6 +155,10 @@ public sealed record KeyspaceDescriptor
     [Id(19), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public KeyspaceBackups? Backups { get; init; }
 
+    /// <summary>Its unique rules, by name; null for none. A request to create a keyspace ignores them.</summary>
+    [Id(20), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<UniqueRegistration>? UniqueRules { get; init; }
+
     /// <summary>Whether clients may not write it.</summary>
     public bool IsSystem => Name.StartsWith("system.", StringComparison.Ordinal);
 }

@@ -48,8 +48,20 @@ internal static class ProviderServices
             host.GetRequiredService<Databases>().Open(provider, OptionsOf(host)),
             OptionsOf(host).GrainStorageSerializer
         ));
-        Add(host => new StateMigration(Get<StateFormat>(host), OldStorage(host), OptionsOf(host).CheckCopies, host));
-        Add(host => new UniqueStates(Get<StateFormat>(host), OptionsOf(host).Unique, host, name));
+        Add(host => new StateMigration(
+            Get<StateFormat>(host),
+            Get<UniqueStates>(host),
+            OldStorage(host),
+            OptionsOf(host).CheckCopies,
+            host
+        ));
+        Add(host => new UniqueStates(
+            Get<StateFormat>(host),
+            OptionsOf(host).Unique,
+            OptionsOf(host).MigrateFrom is { Length: > 0 },
+            host,
+            name
+        ));
         Add(host => new GrainDbGrainStorage(
             Get<StateFormat>(host),
             Get<StateMigration>(host),

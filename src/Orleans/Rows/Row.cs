@@ -21,4 +21,7 @@ internal sealed record RowWrite(string Keyspace, string Key, Blob? Value, string
 
     /// <summary>After this time the row expires.</summary>
     public TimeSpan? TimeToLive { get; init; }
+
+    /// <summary>The unique rules that a put obeys, with commas between them; null for none.</summary>
+    public string? UniqueRules { get; init; }
 }

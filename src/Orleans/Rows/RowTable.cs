@@ -172,7 +172,7 @@ internal sealed class RowTable
     private static Row ToRow(Entry<Blob> entry) => new(entry.Key.ToString(), entry.Value, entry.Version);
 
     private static KeyChange ToChange(RowWrite write) =>
-        new(new(write.Keyspace, write.Key), write.Value, write.TimeToLive);
+        new(new(write.Keyspace, write.Key), write.Value, write.TimeToLive) { UniqueRules = write.UniqueRules };
 
     private static KeyCondition ToCondition(RowWrite write) =>
         write.Expected == RowVersion.Absent ? new(Exists: false) : new(write.Expected);
@@ -211,7 +211,8 @@ internal sealed class RowTable
         return (await backend.Transactions.TransactAsync(plan, cancellationToken)).Version;
     }
 
-    private async Task<T> CallAsync<T>(Func<Task<T>> call, CancellationToken cancellationToken)
+    /// <summary>Runs a call of the client when the keyspace exists, and translates its failure.</summary>
+    public async Task<T> CallAsync<T>(Func<Task<T>> call, CancellationToken cancellationToken)
     {
         await PrepareAsync(cancellationToken);
         try

@@ -1,5 +1,4 @@
 using GrainDb.Client;
-using GrainDb.Client.Core.Unique;
 using GrainDb.Providers.Rows;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -98,11 +97,10 @@ internal sealed partial class GrainDbGrainStorage(
             var version = await (
                 Subscriptions.Are(grainState.State)
                     ? WriteSubscriptionsAsync(stateName, grainId, grainState.State, write, cancellationToken)
-                    : CommitAsync(
+                    : CommitAsync<T>(
                         stateName,
                         grainId,
                         outbox is null ? [write] : [write, await outbox(cancellationToken)],
-                        unique.ToUniquePut<T>(write),
                         cancellationToken
                     )
             );
@@ -135,16 +133,15 @@ internal sealed partial class GrainDbGrainStorage(
                 : row?.Version;
         }
         else if (migration.IsOn)
-            grainState.ETag = await CommitAsync(
+            grainState.ETag = await CommitAsync<T>(
                 stateName,
                 grainId,
                 [states.Table.Put(key, StateFormat.Cleared, expected)],
-                put: null,
                 cancellationToken
             );
         else
         {
-            await CommitAsync(stateName, grainId, [states.Table.Delete(key, expected)], put: null, cancellationToken);
+            await CommitAsync<T>(stateName, grainId, [states.Table.Delete(key, expected)], cancellationToken);
             grainState.ETag = null;
         }
 
@@ -204,7 +201,7 @@ internal sealed partial class GrainDbGrainStorage(
     {
         try
         {
-            return await CommitAsync(stateName, grain, [write], put: null, cancellationToken);
+            return await CommitAsync<T>(stateName, grain, [write], cancellationToken);
         }
         catch (GrainDbStorageException exception) when (exception.IsTooLarge)
         {
@@ -213,27 +210,24 @@ internal sealed partial class GrainDbGrainStorage(
             if (Subscriptions.Count(state!) > accepted)
                 throw exception.About($"The stream has {accepted} subscribers, and no room for another");
             var smaller = write with { Value = StateFormat.Compress(write.Value!.Value) };
-            return await CommitAsync(stateName, grain, [smaller], put: null, cancellationToken);
+            return await CommitAsync<T>(stateName, grain, [smaller], cancellationToken);
         }
     }
 
     /// <summary>
     /// After an unknown outcome the grain keeps its ETag. So if the write took effect, the next one conflicts.
     /// </summary>
-    private async Task<string> CommitAsync(
+    private async Task<string> CommitAsync<T>(
         string stateName,
         GrainId grain,
         RowWrite[] writes,
-        UniquePut? put,
         CancellationToken cancellationToken
     )
     {
         try
         {
-            var commit = put is null
-                ? states.Table.CommitAsync(writes, cancellationToken)
-                : unique.CommitAsync(put, writes, cancellationToken);
-            return await commit ?? throw Conflict(stateName, grain, writes[0].Expected);
+            return await unique.CommitAsync<T>(writes, cancellationToken)
+                ?? throw Conflict(stateName, grain, writes[0].Expected);
         }
         catch (GrainDbStorageException exception)
         {

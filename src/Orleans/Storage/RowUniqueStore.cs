@@ -20,13 +20,23 @@ internal sealed class RowUniqueStore(RowTable table, CancellationToken cancellat
             ? new(new GrainType(typeBytes), new IdSpan(keyBytes))
             : default;
 
+    public UniqueRegistry Registry => table.Database.Backend.UniqueRules;
+
+    public IUniqueStore WithoutCancellation() => new RowUniqueStore(table, CancellationToken.None);
+
+    public Task<T> CallAsync<T>(Func<CancellationToken, Task<T>> call) =>
+        table.CallAsync(() => call(cancellationToken), cancellationToken);
+
     public IEnumerable<RowWrite> ToWrites(UniquePlan plan) =>
         plan
             .Checks.Select(check => table.Check(check.Key.Text, check.Value ?? RowVersion.Absent))
             .Concat(
                 plan.Writes.Select(write =>
                     write.Value is { } value
-                        ? table.Put(write.Key.Text, new(value.Bytes, value.MediaType))
+                        ? table.Put(write.Key.Text, new(value.Bytes, value.MediaType)) with
+                        {
+                            UniqueRules = value.UniqueRule,
+                        }
                         : table.Delete(write.Key.Text)
                 )
             );

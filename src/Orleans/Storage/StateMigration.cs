@@ -9,8 +9,13 @@ namespace GrainDb.Providers.Storage;
 /// <summary>
 /// Reads a state's row, and first copies it from the old storage if there is one. That is never written.
 /// </summary>
-internal sealed class StateMigration(StateFormat states, IGrainStorage? old, bool checksCopies, IServiceProvider host)
-    : IGrainStateMigration
+internal sealed class StateMigration(
+    StateFormat states,
+    UniqueStates unique,
+    IGrainStorage? old,
+    bool checksCopies,
+    IServiceProvider host
+) : IGrainStateMigration
 {
     public const string KeepSerializer = "Set the option GrainStorageSerializer to that of the old storage.";
 
@@ -78,20 +83,21 @@ internal sealed class StateMigration(StateFormat states, IGrainStorage? old, boo
             );
         try
         {
-            return await AddAsync(key, value, cancellationToken);
+            return await AddAsync<T>(key, value, cancellationToken);
         }
         catch (GrainDbStorageException exception) when (exception.IsTooLarge && Subscriptions.Are(state.State))
         {
-            return await AddAsync(key, StateFormat.Compress(value), cancellationToken);
+            return await AddAsync<T>(key, StateFormat.Compress(value), cancellationToken);
         }
     }
 
-    private async Task<Row?> AddAsync(string key, Blob value, CancellationToken cancellationToken)
+    private async Task<Row?> AddAsync<T>(string key, Blob value, CancellationToken cancellationToken)
     {
         var table = states.Table;
         try
         {
-            return await table.CommitAsync([table.Put(key, value, RowVersion.Absent)], cancellationToken) is { } version
+            return
+                await unique.AddCopyAsync<T>(table.Put(key, value, RowVersion.Absent), cancellationToken) is { } version
                 ? new Row(key, value, version)
                 : await table.GetAsync(key, cancellationToken);
         }

@@ -30,6 +30,7 @@ internal sealed record UniqueState(
                 // The key of a state has four parts. With five, a reservation is no state of a grain type "unique".
                 $"{states.Table.Root}unique/values/",
                 own,
+                states.ShapeOf<TState>,
                 (key, value) => Decode<TState>(states, key, value)
             ));
     }

@@ -1,5 +1,6 @@
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Leasing;
+using GrainDb.Client.Core.Unique;
 
 namespace GrainDb.Server.Backend;
 
@@ -20,6 +21,9 @@ internal sealed class NodeBackend(NodeAccess node) : IBackend
     public ITransactionBackend Transactions { get; } = new NodeTransactions(node);
 
     public ICatalogBackend Catalog { get; } = new NodeCatalog(node);
+
+    public UniqueRegistry UniqueRules { get; } =
+        new(new NodeUniqueRules(node), TimeProvider.System, () => node.Timeout);
 
     public ILeaseBackend Leases { get; } = new NodeLeases(node);
 

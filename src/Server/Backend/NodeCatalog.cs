@@ -114,7 +114,7 @@ internal sealed class NodeCatalog(NodeAccess node) : ICatalogBackend
         KeyspaceRequest.KindOf(KeyspaceView.Of(keyspace).Conflict);
 
     private Task<T> ReadAsync<T>(NodeCall call, Func<Deadline, Task<T>> read, CancellationToken cancellationToken) =>
-        CallAsync(call, read, NodeOutcome.NotApplied, cancellationToken);
+        CallAsync(node, call, read, NodeOutcome.NotApplied, cancellationToken);
 
     private Task<bool> ChangeAsync(
         NodeCall call,
@@ -122,6 +122,7 @@ internal sealed class NodeCatalog(NodeAccess node) : ICatalogBackend
         CancellationToken cancellationToken
     ) =>
         CallAsync(
+            node,
             call,
             async deadline =>
             {
@@ -133,7 +134,8 @@ internal sealed class NodeCatalog(NodeAccess node) : ICatalogBackend
         );
 
     /// <summary>The catalog takes no time limit, so a token ends the call.</summary>
-    private Task<T> CallAsync<T>(
+    public static Task<T> CallAsync<T>(
+        NodeAccess node,
         NodeCall call,
         Func<Deadline, Task<T>> attempt,
         NodeOutcome ifLate,

@@ -58,7 +58,8 @@ internal static class NodeRequests
         var ttl = TimeToLive.Parse(ttlText);
         if (change.Value is { } value)
         {
-            var put = ttl.Put(key, value.Bytes.ToArray(), MediaType.Check(value.MediaType), required);
+            var put = ttl.Put(key, value.Bytes.ToArray(), MediaType.Check(value.MediaType), required)
+                .Obeying(UniqueNames.Parse(change.UniqueRules));
             return new(keyspace, put, Increment: null) { Lease = LeasedPuts.Parse(change.Lease, ttlText) };
         }
 

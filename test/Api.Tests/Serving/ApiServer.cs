@@ -125,6 +125,7 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<ILeaseStore, FakeLeases>();
         builder.Services.AddSingleton<ILeaseDirectory, FakeLeaseDirectory>();
         builder.Services.AddSingleton<IQueries, FakeQueries>().AddSingleton<IIndexes, FakeQueries>();
+        builder.Services.AddSingleton<IUniqueRules, FakeUniqueRules>();
         builder.Services.AddSingleton<IRegions, FakeRegions>();
         builder.Services.AddSingleton<IApiKeyStore, FakeAccess>().AddSingleton<IAuditLog, FakeAccess>();
         builder.Services.AddSingleton<IBackups>(new FakeBackups());

@@ -71,6 +71,7 @@ internal sealed class FakeRanges
             new StateLoading(Nodes.Scheduler, Time, NullLogger<StateLoading>.Instance),
             ReplicationOptions.Default,
             NoTransactionRecovery.Instance,
+            findKeyspace: _ => null,
             Time,
             NullLogger<ReplicaHost>.Instance
         );

@@ -3,6 +3,7 @@ using System.Reflection;
 using GrainDb.Client;
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Leasing;
+using GrainDb.Client.Core.Unique;
 using GrainDb.Providers.Rows;
 
 namespace GrainDb.Providers.Tests.Events;
@@ -37,6 +38,8 @@ internal sealed class FaultyBackend(GrainDbClient client) : IBackend
     public ITransactionBackend Transactions => field ??= Interceptor.Of(_real.Transactions, OnTransactions);
 
     public ICatalogBackend Catalog => _real.Catalog;
+
+    public UniqueRegistry UniqueRules => _real.UniqueRules;
 
     public ILeaseBackend Leases => _real.Leases;
 

@@ -1,4 +1,5 @@
 using GrainDb.Client.Core.Leasing;
+using GrainDb.Client.Core.Unique;
 
 namespace GrainDb.Client.Core.Backend;
 
@@ -26,6 +27,8 @@ internal interface IBackend : IDisposable
     ITransactionBackend Transactions { get; }
 
     ICatalogBackend Catalog { get; }
+
+    UniqueRegistry UniqueRules { get; }
 
     ILeaseBackend Leases { get; }
 

@@ -86,6 +86,9 @@ internal sealed record KeyChange(QualifiedKey Key, Blob? Value, TimeSpan? Ttl)
     /// <summary>The id of the lease of a put; null for none.</summary>
     public string? Lease { get; init; }
 
+    /// <summary>The unique rules that a put obeys, with commas between them; null for none.</summary>
+    public string? UniqueRules { get; init; }
+
     /// <summary>What to add. Only a <see cref="TransactionPlan"/> takes increments.</summary>
     public long? Increment { get; init; }
 

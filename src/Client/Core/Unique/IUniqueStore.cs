@@ -8,6 +8,14 @@ namespace GrainDb.Client.Core.Unique;
 /// </summary>
 internal interface IUniqueStore
 {
+    UniqueRegistry Registry { get; }
+
+    /// <summary>The same store for work that outlasts the call.</summary>
+    IUniqueStore WithoutCancellation();
+
+    /// <summary>Gives a call of the client the token, and its failure the form of the caller's exceptions.</summary>
+    Task<T> CallAsync<T>(Func<CancellationToken, Task<T>> call);
+
     /// <summary>Starts the time limit for the rounds of one write.</summary>
     KeyUpdate BeginRounds();
 

@@ -25,7 +25,11 @@ internal readonly record struct RawKey(string Keyspace, ReadOnlyMemory<byte> Byt
 }
 
 /// <summary>A value as it is stored.</summary>
-internal sealed record RawValue(ReadOnlyMemory<byte> Bytes, string MediaType);
+internal sealed record RawValue(ReadOnlyMemory<byte> Bytes, string MediaType)
+{
+    /// <summary>Of a reservation that is to be written: the rule that must be verified for it; null for none.</summary>
+    public string? UniqueRule { get; init; }
+}
 
 /// <summary>What a read found under a key that exists.</summary>
 internal sealed record RawRow(RawValue Value, string Version, bool Expires);

@@ -114,14 +114,19 @@ internal sealed class UniquePlan(IUniqueStore store, Func<RawKey, Task<RawRow?>>
     }
 
     /// <summary>Writes the reservation also if it names the key already, so that rivals conflict with this.</summary>
-    public void Reserve(UniqueValue value)
+    /// <param name="value">The value.</param>
+    /// <param name="isNew">Whether the key gains it, which a leader refuses under an unverified rule.</param>
+    public void Reserve(UniqueValue value, bool isNew)
     {
         CheckReservation(value.Reservation);
         var owner = value.Key.Bytes;
         Writes[value.Reservation] = new(
             owner,
             Utf8.IsValid(owner.Span) ? "text/plain; charset=utf-8" : "application/octet-stream"
-        );
+        )
+        {
+            UniqueRule = isNew ? store.Registry.NameOf(value.Rule) : null,
+        };
     }
 
     /// <summary>One request reads at most 16 MiB, and nobody knows the sizes of the values beforehand.</summary>

@@ -1,5 +1,7 @@
 using System.Buffers;
+using System.Security.Cryptography;
 using System.Text;
+using GrainDb.Client.Core.Queries;
 
 namespace GrainDb.Client.Core.Unique;
 
@@ -10,6 +12,7 @@ namespace GrainDb.Client.Core.Unique;
 internal sealed class UniqueRule
 {
     private const int MaxNameLength = 64;
+    private const string Root = "unique/";
 
     private static readonly SearchValues<char> NameCharacters = SearchValues.Create(
         "abcdefghijklmnopqrstuvwxyz0123456789-_."
@@ -18,6 +21,10 @@ internal sealed class UniqueRule
     private readonly byte[] _suffix;
     private readonly int _fieldCount;
     private readonly Func<RawKey, RawValue, object?[]?> _fieldsOf;
+    private readonly NamedEnums _namedEnums;
+
+    /// <summary>A field is a function, so its type shows only in the values that it returns.</summary>
+    private volatile Type? _namedEnum;
 
     private UniqueRule(
         string name,
@@ -25,15 +32,30 @@ internal sealed class UniqueRule
         string suffix,
         string root,
         int fieldCount,
+        Func<ValueShape?> shapeOf,
         Func<RawKey, RawValue, object?[]?> fieldsOf
     )
     {
         (Name, Prefix, _suffix, _fieldsOf) = (name, prefix, Encoding.UTF8.GetBytes(suffix), fieldsOf);
         _fieldCount = fieldCount;
+        _namedEnums = new(shapeOf);
+
+        // The applications in one keyspace of grain states each have a root, and may use the same name.
+        var digest = SHA256.HashData(Encoding.UTF8.GetBytes(root)).AsSpan(0, 6);
+        RegisteredName = root == Root ? name : $"{name}.{Convert.ToHexStringLower(digest)}";
         Reservations = prefix with { Bytes = Encoding.UTF8.GetBytes($"{root}{name}/") };
     }
 
     public string Name { get; }
+
+    /// <summary>Its name in the keyspace's registrations.</summary>
+    public string RegisteredName { get; }
+
+    /// <summary>The end of the keys that it binds.</summary>
+    public string Suffix => Encoding.UTF8.GetString(_suffix);
+
+    /// <summary>Whether keys are still copied from another storage, so that an empty prefix proves nothing.</summary>
+    public bool AwaitsCopies { get; set; }
 
     /// <summary>The beginning of the keys that it binds.</summary>
     public RawKey Prefix { get; }
@@ -45,15 +67,16 @@ internal sealed class UniqueRule
     /// <param name="name">Its name.</param>
     /// <param name="prefix">Its keys.</param>
     /// <param name="fields">What must differ.</param>
+    /// <param name="shapeOf">Returns what the serializer makes of the values; null if that is not known.</param>
     /// <param name="decode">Reads a stored value as a <typeparamref name="T"/>; null for none.</param>
     public static UniqueRule Of<T>(
         string name,
         RawKey prefix,
         IReadOnlyList<Func<T, object?>> fields,
+        Func<ValueShape?> shapeOf,
         Func<RawKey, RawValue, object?> decode
     )
     {
-        const string Root = "unique/";
         var root = prefix with { Bytes = Encoding.UTF8.GetBytes(Root) };
         return prefix.StartsWith(root) || root.StartsWith(prefix)
             ? throw new ArgumentException(
@@ -61,7 +84,7 @@ internal sealed class UniqueRule
                     + "them. Give the values a prefix of their own, such as 'users/'.",
                 nameof(prefix)
             )
-            : Of(name, prefix with { Bytes = prefix.Bytes.ToArray() }, suffix: "", Root, fields, decode);
+            : Of(name, prefix with { Bytes = prefix.Bytes.ToArray() }, suffix: "", Root, fields, shapeOf, decode);
     }
 
     /// <summary>The same for keys that also have a suffix, with reservations under another root.</summary>
@@ -71,11 +94,12 @@ internal sealed class UniqueRule
         string suffix,
         string root,
         IReadOnlyList<Func<T, object?>> fields,
+        Func<ValueShape?> shapeOf,
         Func<RawKey, RawValue, object?> decode
     )
     {
         var own = CheckArguments(name, fields);
-        return new(name, prefix, suffix, root, own.Length, (key, stored) =>
+        return new(name, prefix, suffix, root, own.Length, shapeOf, (key, stored) =>
         {
             if (decode(key, stored) is not T value)
                 return null;
@@ -137,6 +161,17 @@ internal sealed class UniqueRule
     public bool IsReservation(RawKey key) =>
         key.StartsWith(Reservations) && UniqueFields.IsDigest(key.Bytes.Span[Reservations.Bytes.Length..]);
 
+    /// <summary>Throws if a field has returned an enum that is stored as names (<see cref="NamedEnums"/>).</summary>
+    public void RefuseNamedEnum()
+    {
+        if (_namedEnum is { } type)
+            throw new NotSupportedException(
+                $"A field of the unique rule '{Name}' is the enum {type.Name}, which is stored as names. The rule "
+                    + "would know it by its numbers, and admit duplicates after a release has changed those. Write the "
+                    + "field as in l => l.Provider.ToString()."
+            );
+    }
+
     /// <summary>The key that reserves a value; null if the value or one of its fields is null.</summary>
     public RawKey? ReservationOf(RawKey key, RawValue value) =>
         _fieldsOf(key, value) is { } fields ? ReservationOf(fields) : null;
@@ -150,6 +185,8 @@ internal sealed class UniqueRule
                 $"The unique rule '{Name}' needs a value for each of its fields: {_fieldCount}, not {fields.Count}.",
                 nameof(fields)
             );
+        if (fields.OfType<Enum>().FirstOrDefault(_namedEnums.Has) is { } named)
+            _namedEnum = named.GetType();
         if (UniqueFields.Digest(Name, fields) is not { } digest)
             return null;
         return Reservations with { Bytes = (byte[])[.. Reservations.Bytes.Span, .. Encoding.ASCII.GetBytes(digest)] };

@@ -1,9 +1,18 @@
+using System.Buffers.Text;
+using System.Text;
+using System.Text.Json.Nodes;
+using GrainDb.Client.Core.Backend;
+
 namespace GrainDb.Client.Core.Unique;
 
 /// <summary>
 /// The work of <c>VerifyUniqueAsync</c>: reserves the values that keys have, and deletes dead reservations. It may run
 /// beside writers and beside itself. The scans only find the keys: each batch reads them anew, and commits with checks
 /// of all that it has decided by. After a crash, run it again.
+/// <para>
+/// It registers the rule first. The database answers when the scans will see every put that did not obey the rule, and
+/// its ticket lets the end count only if no further such put was admitted.
+/// </para>
 /// </summary>
 internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
 {
@@ -12,14 +21,55 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
     /// <returns>Each key whose value another key owns, with that key.</returns>
     public async Task<List<(RawKey Key, RawKey Owner)>> RunAsync()
     {
-        // Only here is it certain that a refusal is about the reservations, and not about their owners.
-        await UniquePlan.InScopeAsync(store, [rule], () => store.ScanKeysAsync(rule.Reservations).AnyAsync().AsTask());
+        UniqueRegistry.Check(rule, await store.Registry.FetchAsync(store, rule));
+        var status = await RegisterAsync(enforces: true, await IsInUseAsync(store, rule));
         await foreach (var keys in store.ScanKeysAsync(rule.Reservations).Where(rule.IsReservation).Chunk(BatchKeys))
             await CommitAsync(keys, DeleteDeadAsync);
+        return await ReserveAllAsync(status);
+    }
 
+    /// <summary>Does only what a new value must wait for. It ends no suspension.</summary>
+    /// <param name="enforces">True for a new rule without keys, and false for one that is in use.</param>
+    public async Task RunAtFirstUseAsync(bool enforces)
+    {
+        var status = await RegisterAsync(enforces, isInUse: !enforces);
+        if (status.State == RuleStatus.Unverified)
+            await ReserveAllAsync(status);
+    }
+
+    /// <summary>
+    /// Whether a rule has reservations. Only here is it certain that a refusal is about them, and not about their
+    /// owners.
+    /// </summary>
+    public static Task<bool> IsInUseAsync(IUniqueStore store, UniqueRule rule) =>
+        UniquePlan.InScopeAsync(store, [rule], () =>
+            store.ScanKeysAsync(rule.Reservations).AnyAsync(rule.IsReservation).AsTask()
+        );
+
+    private async Task<RuleStatus> RegisterAsync(bool enforces, bool isInUse)
+    {
+        var definition = new JsonObject
+        {
+            ["prefix64"] = Base64Url.EncodeToString(rule.Prefix.Bytes.Span),
+            ["suffix"] = rule.Suffix,
+            ["enforced"] = enforces,
+            ["inherited"] = isInUse,
+        };
+        var json = Encoding.UTF8.GetBytes(definition.ToJsonString());
+        return await store.Registry.AskAsync(store, rule, (keyspace, name, token) =>
+            store.Registry.Backend.RegisterAsync(keyspace, name, json, token)
+        );
+    }
+
+    private async Task<List<(RawKey, RawKey)>> ReserveAllAsync(RuleStatus status)
+    {
         List<(RawKey, RawKey)> duplicates = [];
         await foreach (var keys in store.ScanKeysAsync(rule.Prefix).Where(rule.Covers).Chunk(BatchKeys))
-            duplicates.AddRange(await CommitAsync(keys, ReserveAsync));
+            duplicates.AddRange(await CommitAsync(keys, (plan, some) => ReserveAsync(plan, some, status)));
+        if (status.Ticket is { } ticket)
+            await store.Registry.AskAsync(store, rule, (keyspace, name, token) =>
+                store.Registry.Backend.CompleteAsync(keyspace, name, ticket, token)
+            );
         return duplicates;
     }
 
@@ -63,7 +113,7 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
     /// A new reservation needs no check of its key: if that has changed meanwhile, the reservation is merely dead. A
     /// duplicate is reported only if both keys had the value at one moment.
     /// </summary>
-    private async Task<List<(RawKey, RawKey)>> ReserveAsync(UniquePlan plan, RawKey[] keys)
+    private async Task<List<(RawKey, RawKey)>> ReserveAsync(UniquePlan plan, RawKey[] keys, RuleStatus status)
     {
         List<UniqueValue> values = [];
         foreach (var key in keys)
@@ -72,6 +122,7 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
                 values.Add(new(rule, key, reservation));
         }
 
+        UniqueRegistry.Check(rule, status);
         await plan.LoadReservationsAsync(values);
         await plan.LoadAsync(values.Select(value => plan.OwnerOf(value.Reservation)).OfType<RawKey>());
         List<(RawKey, RawKey)> duplicates = [];
@@ -80,7 +131,7 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
             if (LiveOwnerOf(plan, same.Key) is not { } owner)
             {
                 owner = same.First().Key;
-                plan.Reserve(same.First());
+                plan.Reserve(same.First(), isNew: false);
             }
 
             foreach (var key in same.Select(value => value.Key).Where(key => key != owner))

@@ -1,3 +1,4 @@
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Transactions;
 using GrainDb.Shared;
 
@@ -9,7 +10,8 @@ namespace GrainDb.Client.Core.Unique;
 /// expiries need no work, and a crash leaves nothing to repair.
 /// <list type="number">
 /// <item>Read the key. A value that it has already needs only the condition that the key keeps its version.</item>
-/// <item>Read the reservation of each other value, and its owner. Refuse if that one still has the value.</item>
+/// <item>Each other value needs a verified rule (<see cref="UniqueRegistry"/>).</item>
+/// <item>Read its reservation, and the owner of that. Refuse if that one still has the value.</item>
 /// <item>Commit if all is still as it was read. Otherwise begin again.</item>
 /// </list>
 /// </summary>
@@ -68,12 +70,14 @@ internal static class UniqueWrite
     )
     {
         var plan = new UniquePlan(store, read);
+        var gained = await FindGainedAsync(store, plan, put);
         await LoadRivalsAsync(plan, put.Values, NoWrites);
         foreach (var value in put.Values)
         {
             if (LiveRivalOf(plan, value, NoWrites) is not { } rival)
             {
-                plan.Reserve(value);
+                if (gained.Contains(value) || !await IsNewAsync(store, value.Rule))
+                    plan.Reserve(value, gained.Contains(value));
                 continue;
             }
 
@@ -87,6 +91,33 @@ internal static class UniqueWrite
         return plan.Writes;
     }
 
+    /// <summary>
+    /// Adds a key whose values were accepted elsewhere, and so are never refused. It reserves those that are free.
+    /// </summary>
+    /// <param name="store">The database.</param>
+    /// <param name="key">The key. Nothing is written if it exists.</param>
+    /// <param name="values">Its values.</param>
+    /// <param name="commit">Sends the put with the plan. False if the key exists, or another check failed.</param>
+    public static async Task AddCopyAsync(
+        IUniqueStore store,
+        RawKey key,
+        IReadOnlyList<UniqueValue> values,
+        Func<UniquePlan, Task<bool>> commit
+    )
+    {
+        await using var rounds = store.BeginRounds();
+        while (true)
+        {
+            var plan = new UniquePlan(store);
+            await LoadRivalsAsync(plan, values, NoWrites);
+            foreach (var value in values.Where(value => LiveRivalOf(plan, value, NoWrites) is null))
+                plan.Reserve(value, isNew: false);
+            if (await commit(plan) || (await store.ReadAsync([key]))[0] is not null)
+                return;
+            await WaitAsync(store, rounds, key, busy: []);
+        }
+    }
+
     /// <summary>Waits after a round whose check has failed, or throws if the time is over.</summary>
     public static async Task WaitAsync(IUniqueStore store, KeyUpdate rounds, RawKey key, IEnumerable<RawKey> busy)
     {
@@ -97,6 +128,34 @@ internal static class UniqueWrite
                 key
             );
     }
+
+    /// <summary>
+    /// Returns the values that count as new in an interactive transaction. Under a verified rule all do, which saves a
+    /// read of the key. Under another rule, a key can still be saved with the value that it has.
+    /// </summary>
+    private static async Task<List<UniqueValue>> FindGainedAsync(IUniqueStore store, UniquePlan plan, UniquePut put)
+    {
+        List<UniqueValue> gained = [];
+        foreach (var value in put.Values)
+        {
+            if (store.Registry.Find(value.Rule) is not { State: RuleStatus.Verified })
+            {
+                await plan.LoadAsync([put.Key]);
+                if (put.KeptBy(plan[put.Key]).Contains(value))
+                    continue;
+            }
+
+            await store.Registry.RequireVerifiedAsync(store, value.Rule);
+            gained.Add(value);
+        }
+
+        return gained;
+    }
+
+    /// <summary>A first reservation would let such a rule pass for one that is in use since 0.7.0.</summary>
+    private static async Task<bool> IsNewAsync(IUniqueStore store, UniqueRule rule) =>
+        store.Registry.Find(rule) is { State: RuleStatus.Unregistered }
+        && !await UniqueVerification.IsInUseAsync(store, rule);
 
     /// <summary>Returns the values that need their reservations, and checks the keys on which that rests.</summary>
     private static List<UniqueValue> FindGained(IUniqueStore store, UniquePlan plan, IReadOnlyList<UniquePut> puts)
@@ -129,12 +188,14 @@ internal static class UniqueWrite
         IReadOnlyDictionary<RawKey, RawValue?> written
     )
     {
+        foreach (var rule in values.Select(value => value.Rule).Distinct())
+            await store.Registry.RequireVerifiedAsync(store, rule);
         await LoadRivalsAsync(plan, values, written);
         foreach (var value in values)
         {
             if (LiveRivalOf(plan, value, written) is { } rival)
                 throw Duplicate(store, value, rival, "has the same");
-            plan.Reserve(value);
+            plan.Reserve(value, isNew: true);
         }
     }
 

@@ -131,7 +131,19 @@ internal static partial class ManifestCodec
             Indexes = keyspace
                 .Indexes?.Select(index => new SavedIndex(index.Name, index.Prefix, index.Suffix, index.Fields))
                 .ToList(),
+            UniqueRules = keyspace.UniqueRules?.Select(Encode).ToList(),
         };
+
+    private static SavedRule Encode(UniqueRegistration rule) =>
+        new(
+            rule.Name,
+            rule.Prefix,
+            rule.Suffix,
+            rule.IsEnforced,
+            rule.IsInherited,
+            rule.IsSuspended,
+            rule.VerifiedAt.ToString()
+        );
 
     private static Regions Encode(KeyspaceRegions regions) =>
         new(
@@ -167,6 +179,20 @@ internal static partial class ManifestCodec
                     .DistinctBy(index => index.Name, StringComparer.Ordinal)
                     .Select(Decode),
             ]),
+            UniqueRules = NullIfEmpty([
+                .. WithoutNull(keyspace.UniqueRules ?? [])
+                    .DistinctBy(rule => rule.Name, StringComparer.Ordinal)
+                    .Select(Decode),
+            ]),
+        };
+
+    private static UniqueRegistration Decode(SavedRule rule) =>
+        new(rule.Name, rule.Prefix, rule.Suffix)
+        {
+            IsEnforced = rule.IsEnforced,
+            IsInherited = rule.IsInherited,
+            IsSuspended = rule.IsSuspended,
+            VerifiedAt = Parse(rule.VerifiedAt),
         };
 
     /// <summary>Wrong fields must not reach the catalog, where every node reads them.</summary>
@@ -278,6 +304,9 @@ internal static partial class ManifestCodec
         public IReadOnlyList<SavedIndex>? Indexes { get; init; }
 
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<SavedRule>? UniqueRules { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public string? FirstSplitKeysDigest { get; init; }
 
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -285,6 +314,16 @@ internal static partial class ManifestCodec
     }
 
     private sealed record SavedIndex(string Name, byte[] Prefix, byte[] Suffix, string Fields);
+
+    private sealed record SavedRule(
+        string Name,
+        byte[] Prefix,
+        byte[] Suffix,
+        bool IsEnforced,
+        bool IsInherited,
+        bool IsSuspended,
+        string VerifiedAt
+    );
 
     private sealed record Regions(
         string? Home,

@@ -18,7 +18,7 @@ namespace GrainDb.Engine.Catalog;
 /// <param name="At">When the last such command began.</param>
 internal sealed record GiveUpRow(string Keyspace, Timestamp At)
 {
-    /// <summary>Returns the next row of a keyspace; none if the keyspace is gone.</summary>
+    /// <summary>Returns the next row of a keyspace, and its unique rules as unverified; none if it is gone.</summary>
     public static MetaChange[] Next(CatalogSnapshot snapshot, string keyspace, HybridLogicalClock clock)
     {
         if (snapshot.FindKeyspace(keyspace) is not { } map)
@@ -27,6 +27,9 @@ internal sealed record GiveUpRow(string Keyspace, Timestamp At)
         // The id of the keyspace's history must grow, also if this node's clock is behind.
         var known = Timestamp.Later(snapshot.Version, new((ulong)map.HistoryId));
         var at = Timestamp.Later(clock.Now(), known.Next);
-        return [MetaChange.Put(MetaRows.GiveUpKey(keyspace), new GiveUpRow(keyspace, at))];
+        var row = MetaChange.Put(MetaRows.GiveUpKey(keyspace), new GiveUpRow(keyspace, at));
+        return UniqueRows.AfterLoss(snapshot, map.Keyspace) is { } rules
+            ? [row, MetaChange.Put(map.Keyspace with { UniqueRules = rules }, map.State, map.DeletedAt)]
+            : [row];
     }
 }

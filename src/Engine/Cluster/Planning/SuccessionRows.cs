@@ -64,6 +64,7 @@ internal static class SuccessionRows
                 change(map.Keyspace) with
                 {
                     FailedOverAt = failover.SwitchedAt,
+                    UniqueRules = UniqueRows.AfterLoss(snapshot, map.Keyspace),
                     Generation = map.Keyspace.Generation + 1,
                 },
                 map.State,

@@ -29,6 +29,7 @@ internal sealed class ReplicaHost(
     StateLoading loading,
     ReplicationOptions options,
     ITransactionRecovery recovery,
+    Func<string, KeyspaceDescriptor?> findKeyspace,
     TimeProvider time,
     ILogger<ReplicaHost> logger
 ) : FamilyHost<ReplicaSlot>(opener, nodes.Scheduler, time), ILeaderHost
@@ -269,6 +270,7 @@ internal sealed class ReplicaHost(
             )
             {
                 Idempotency = node.Idempotency,
+                UniqueRules = () => findKeyspace(descriptor.Keyspace)?.UniqueRules,
             }
         );
         slot.Leader = leader; // from now on it gets its ticks

@@ -31,6 +31,8 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
             return known;
         if (NotAfter.Check(commit, request.Idempotency, request.NotAfter) is { } untimely)
             return new(WriteResult.Failed(untimely));
+        if (UniqueAdmission.Check(leadership.Options, request.Writes) is { } unbound)
+            return new(WriteResult.Failed(unbound));
         var writes = request.Writes;
         var mustLog = request is { IsRepetition: true, Id.IsNone: false } && !WriteIdFaults.UnloggedRefusal;
         var first = default(NewestVersion);

@@ -34,4 +34,7 @@ internal sealed record RangeLeaderOptions(
 {
     /// <summary>What the leader promises for idempotency keys.</summary>
     public IdempotencyBounds Idempotency { get; init; } = IdempotencyBounds.Default;
+
+    /// <summary>Returns the unique rules of the keyspace, as this node knows them now; null for none.</summary>
+    public Func<IReadOnlyList<UniqueRegistration>?> UniqueRules { get; init; } = static () => null;
 }

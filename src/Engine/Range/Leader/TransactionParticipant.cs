@@ -248,6 +248,8 @@ internal sealed class TransactionParticipant(
         var at = _replica.Clock.Now();
         if (NotAfter.Check(at, work.Idempotency) is { } untimely)
             return PrepareResult.Failed(untimely);
+        if (UniqueAdmission.Check(leadership.Options, work.Writes) is { } unbound)
+            return PrepareResult.Failed(unbound);
         if (work.Part is not null)
         {
             var state = new NewestState(_replica.Store, proposals.Overlay, at);
@@ -349,6 +351,8 @@ internal sealed class TransactionParticipant(
             return Committed(TooLate(work, late));
         if (NotAfter.Check(at, work.Idempotency) is { } untimely)
             return RangeCommitResult.Failed(untimely);
+        if (UniqueAdmission.Check(leadership.Options, work.Writes) is { } unbound)
+            return RangeCommitResult.Failed(unbound);
         if (leadership.Descriptor.Growth is { } growth && TakenKeys.MayBeAborted(growth, work.Transaction, work.Writes))
             return RangeCommitResult.Failed(TransactionConflicts.Refuse(ConflictReason.Aborted, BeganBeforeGrowth, []));
         if (
@@ -441,6 +445,8 @@ internal sealed class TransactionParticipant(
             return TransactResult.Failed(late);
         if (TransactEvaluation.MakeWrites(transaction, state, out var writes, out var increments) is { } impossible)
             return Answered(proposals.Answer(WriteResult.Failed(impossible), state.HasSeenProposals));
+        if (UniqueAdmission.Check(leadership.Options, writes) is { } unbound)
+            return TransactResult.Failed(unbound);
         result = result with { Increments = increments, Existed = TransactEvaluation.FindExisted(transaction, state) };
         var stamp = transaction.Idempotency;
         if (stamp is not null)

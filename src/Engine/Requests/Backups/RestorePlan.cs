@@ -247,6 +247,7 @@ internal sealed record RestorePlan(
             Name = name ?? saved.Name,
             ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor,
             RestoredTo = at,
+            UniqueRules = UniqueRows.Restored(snapshot, saved, at),
 
             // Clients take the first generation for a keyspace that nobody has moved, and this one may have been moved.
             Generation = saved.Generation + 1,

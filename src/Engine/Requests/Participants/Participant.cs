@@ -285,6 +285,7 @@ internal sealed class Participant(SystemTransactions transactions, TimeProvider 
                     or ErrorCode.TransactionTooLarge
                     or ErrorCode.Forbidden
                     or ErrorCode.NotAnInteger
+                    or ErrorCode.UniqueRuleRequired
                     or ErrorCode.UnsupportedForFamily,
             };
 }

@@ -39,7 +39,7 @@ public sealed class UniqueLookupTests(ClusterFixture fixture) : UniqueTest(fixtu
     {
         var users = Open(way);
         await Unbound.PutAsync("ada", Ada);
-        Assert.Null(await users.FindAsync("email", Ada.Email));
+        await Assert.ThrowsAsync<GrainDbException>(() => users.FindAsync("email", Ada.Email));
 
         await users.VerifyAsync("email");
 

@@ -28,7 +28,7 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
     [Fact]
     public async Task A_write_that_keeps_its_value_costs_at_most_one_read_more_than_without_the_rule()
     {
-        var plain = new Users(_db, Test);
+        var plain = new Users(_db, $"plain-{Test}");
         await _users.PutManyAsync(("ada", Ada), ("bob", Bob));
         await _users.PutAsync("eve", new("eve@"), TimeSpan.FromHours(1));
         var reservations = await ReservationVersionsAsync();
@@ -109,6 +109,7 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
     public async Task A_write_whose_answer_is_lost_takes_effect_once_and_is_no_duplicate_of_itself()
     {
         var lost = 0;
+        await _users.VerifyAsync("email");
         _handler.Around = async (request, send) =>
         {
             var answer = await send();
@@ -308,7 +309,11 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
         List<string> methods = [];
         _handler.Around = (request, send) =>
         {
-            if (request.RequestUri!.Segments is [_, _, "kv/" or "transact" or "txn" or "txn/", ..])
+            if (
+                request.RequestUri!.Segments
+                is [_, _, "kv/" or "transact" or "txn" or "txn/", ..]
+                    or [.., "unique-rules/", _]
+            )
                 methods.Add(request.Method.Method);
             return send();
         };

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Text;
 using GrainDb.Client;
 using GrainDb.Client.Tests;
 using GrainDb.Paths.Tests.Table;
@@ -20,6 +22,8 @@ public abstract class UniqueTest(ClusterFixture fixture) : IAsyncLifetime
 
     /// <summary>A writer that declares no rule.</summary>
     protected Users Unbound => new(fixture.Client, Test);
+
+    protected string RulePath => $"/v1/keyspaces/{Users.Keyspace}/unique-rules/{Unbound.Email}";
 
     public async ValueTask InitializeAsync() =>
         await fixture.CreateAsync($"/v1/keyspaces/{Users.Keyspace}", """{"partitions":2,"splitKeys":["users/"]}""");
@@ -47,6 +51,26 @@ public abstract class UniqueTest(ClusterFixture fixture) : IAsyncLifetime
                 .Select(each => $"{$"{each.Key}"[Unbound.Prefix.Length..]}:{each.Value.Email?.Split('@')[0]}")
                 .ToListAsync(Ending)
         );
+
+    /// <summary>Lets <see cref="Unbound"/> write beside a rule, as an operator does for an import.</summary>
+    protected async Task SuspendAsync(string rule = "email")
+    {
+        var path = $"/v1/keyspaces/{Users.Keyspace}/unique-rules/{Unbound.NameOf(rule)}/suspend";
+        Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Post, path)).Status);
+    }
+
+    protected async Task<(HttpStatusCode Status, string Body)> SendAsync(
+        HttpMethod method,
+        string path,
+        string? json = null
+    )
+    {
+        using var http = new HttpClient();
+        using var request = new HttpRequestMessage(method, new Uri(fixture.Cluster.Nodes[0].Address, path));
+        request.Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json");
+        using var answer = await http.SendAsync(request, Ending);
+        return (answer.StatusCode, await answer.Content.ReadAsStringAsync(Ending));
+    }
 
     protected Task<long> CountReservationsAsync() =>
         Unbound.Own.CountAsync(KeyRange.Prefix($"unique/{Unbound.Email}/"), Ending);

@@ -147,6 +147,8 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
         var refusal = await Assert.ThrowsAsync<DuplicateValueException>(() =>
             users.PutManyAsync([.. Rows("new")[..250], .. Rows("x")[^1..]])
         );
+        await SuspendAsync();
+        await SuspendAsync("nick");
         await Unbound.PutManyAsync(Rows("same"));
 
         Assert.Equal(
@@ -241,6 +243,7 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
         await users.PutManyAsync(("changed", new("old@")), ("deleted", new("gone@")), ("owner", Bob));
         await users.PutAsync("changed", new("new@"));
         await DeleteAsync("deleted");
+        await SuspendAsync();
         await Unbound.PutManyAsync(("1", Ada), ("2", Ada), ("3", Bob), ("4", new(Email: null)), ("5", new("gone@")));
 
         Assert.Equal(["2=1", "3=owner"], await users.VerifyAsync("email"));
@@ -261,6 +264,7 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
         await Unbound.PutManyAsync(("1", Ada), ("2", Ada), ("3", Bob));
         await Unbound.PutAsync("4", Ada, TimeSpan.FromHours(1));
         await users.VerifyAsync("email");
+        await users.VerifyAsync("nick");
 
         await users.TransactAsync(async put =>
         {
@@ -308,7 +312,7 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
     {
         var users = Open(way);
         await users.PutAsync("ada", Ada);
-        await Fixture.Client.Keyspace(Users.Keyspace).PutAsync($"{users.Prefix}ada", "[]", null, Ending);
+        await SendAsync(HttpMethod.Put, $"/v1/kv/{Users.Keyspace}/{users.Prefix}ada?unique={users.Email}", "[]");
 
         var unread = await Assert.ThrowsAnyAsync<FormatException>(() => users.PutAsync("eve", Ada));
         await users.PutAsync("ada", Ada);

@@ -38,5 +38,5 @@ internal static class KeyspaceAnswer
     }
 
     private static byte[] Encode(KeyspaceDescriptor keyspace) =>
-        MetaRows.Encode(new KeyspaceRow(keyspace with { Indexes = null }, KeyspaceState.Active));
+        MetaRows.Encode(new KeyspaceRow(keyspace with { Indexes = null, UniqueRules = null }, KeyspaceState.Active));
 }

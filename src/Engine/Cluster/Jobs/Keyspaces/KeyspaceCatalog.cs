@@ -91,6 +91,7 @@ internal sealed class KeyspaceCatalog(
             {
                 RestoredTo = default,
                 Indexes = null,
+                UniqueRules = null,
                 FirstSplitKeysDigest = null,
             },
             KeyspacePlacement.Starts(keyspace),
