@@ -52,6 +52,11 @@ export function accessCases() {
         },
     );
 
+    scenario('a key for monitoring is told which role the console needs', { role: 'monitor' }, async tab => {
+        await tab.sees('The console needs an API key with the role reader.');
+        assert.deepEqual(await tab.page.locator('header a').allTextContents(), []);
+    });
+
     scenario(
         'a key outlasts a reload, but no sign-out or revocation',
         { role: 'reader', refused: /status of 401|net::ERR/ },
