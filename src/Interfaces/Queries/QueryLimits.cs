@@ -26,7 +26,7 @@ internal static class QueryLimits
     /// <summary>The rows beyond its own that a page reads to sort texts that begin alike.</summary>
     public const int MaxTiedBytes = 64 << 20;
 
-    /// <summary>The names in the <c>ranks</c> of one field. C# gives up to three for a value of an enum.</summary>
+    /// <summary>The names in the <c>ranks</c> of one field. C# gives up to five for a value of an enum.</summary>
     public const int MaxRanks = 2_000;
 
     /// <summary>The operand of <c>contains</c>. A search can compare it at every byte of a value.</summary>
