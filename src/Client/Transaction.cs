@@ -23,7 +23,7 @@ public sealed class Transaction
     private readonly TransactionCalls _calls;
     private readonly TransactionOptions _options;
     private readonly TransactionAttempts<QualifiedKey> _attempts;
-    private readonly TransactionReads _reads = new();
+    private readonly TransactionReads _reads;
 
     /// <summary>The unique rules that bind its puts. Guarded by itself.</summary>
     private readonly HashSet<UniqueRule> _rules;
@@ -43,6 +43,7 @@ public sealed class Transaction
         Open = open;
         _calls = calls;
         _options = options;
+        _reads = new(options.IsReadOnly);
         _attempts = attempts;
         _session = options.Session;
     }

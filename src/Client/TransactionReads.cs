@@ -9,14 +9,15 @@ namespace GrainDb.Client;
 /// type lacks, and does not drop an expiry or a lease unasked. Only keys with one of these are remembered, so a long
 /// scan of others takes no memory. Thread-safe; <see cref="TransactionCalls"/> orders the calls of each key.
 /// </summary>
-internal sealed class TransactionReads
+/// <param name="isReadOnly">It then remembers nothing: no put follows, and a report may scan everything.</param>
+internal sealed class TransactionReads(bool isReadOnly)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<QualifiedKey, ReadKey> _keys = [];
 
     public void Note<T>(Keyspace<T> keyspace, StoredRow? found)
     {
-        if (found is not { } row)
+        if (isReadOnly || found is not { } row)
             return;
         var lifetime = KeyLifetime.Of(row);
         var hasUnknown = keyspace.Format.Contract is { } contract && UnknownMembers.MayBeIn(row.Value.Bytes, contract);
