@@ -399,11 +399,12 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         var written = Format.Write(key, value); // at once, because the caller can change the value during the read
         StoredRow? row = null;
         var canLose = Format.Contract is { CanHaveMembers: true } || !KeyLifetime.IsChosen(ttl, LeaseId);
-        if (canLose && version.All(char.IsAsciiHexDigit))
+        var digits = version.Trim('"'); // a silo's node also takes an ETag
+        if (canLose && digits.All(char.IsAsciiHexDigit))
             (row, _) = await Backend.Keys.GetAsync(AtLeader, key, asOf: null, cancellationToken);
 
         // The put of another version is sent too, because its answer tells a stale version from a malformed one.
-        if (!version.Equals(row?.Version, StringComparison.OrdinalIgnoreCase))
+        if (!digits.Equals(row?.Version, StringComparison.OrdinalIgnoreCase))
             row = null;
         var reply = await StoreAsync(
             key,

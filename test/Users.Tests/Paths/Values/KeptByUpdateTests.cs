@@ -91,6 +91,17 @@ public sealed class KeptByUpdateTests(Databases databases)
     }
 
     [Fact]
+    public async Task An_update_in_a_silo_keeps_it_too_if_the_version_is_an_ETag()
+    {
+        var db = await StoreAsync(inSilo: true);
+        var tag = $"\"{(await ReadAsync(db)).Version}\"";
+
+        await db.Keyspace<Article>("default").TryUpdateAsync(_key, Corrected, tag, null, Ending);
+
+        Assert.Equal(Kept, (await ReadAsync(db)).Value.Text);
+    }
+
+    [Fact]
     public async Task A_put_replaces_everything()
     {
         var db = await StoreAsync(inSilo: false, Hour);
