@@ -82,7 +82,8 @@ public sealed class UpgradeQueryTests
         var rest = await LateOrders(client).OrderBy(order => order.Total).PageAsync(100, begun.Cursor, Token);
         Assert.Equal(Orders.Count(order => order.Placed > Noon) + 3, begun.Items.Count + rest.Items.Count);
 
-        static Query<Order> Dearest(Query<Order> all) => all.Where(order => order.Total >= 29).OrderBy(order => order.Total);
+        static Query<Order> Dearest(Query<Order> all) =>
+            all.Where(order => order.Total >= 29).OrderBy(order => order.Total);
 
         async Task<bool> IsWideningAsync()
         {

@@ -1,3 +1,4 @@
+using System.Linq.Expressions;
 using System.Text;
 using GrainDb.Client;
 
@@ -12,6 +13,26 @@ public sealed class SpellingTests(Hosts hosts)
     private const string Capitals = "BB000000-0000-0000-0000-00000000000A";
 
     public static TheoryData<Form> Forms => [Form.Reflected, Form.Newtonsoft];
+
+    /// <summary>An import of CSV stores each cell as a string.</summary>
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task Imported_prices_are_found_as_a_scan_reads_them(Way way)
+    {
+        using var remote = new GrainDbClient(hosts.Connection);
+        var client = way == Way.OwnNode ? hosts[way].GetRequiredService<GrainDbClient>() : remote;
+        var prefix = NewName();
+        foreach (var price in (string[])["120", "9", "1000"])
+        {
+            var row = new Blob(Encoding.UTF8.GetBytes($$"""{"price":"{{price}}"}"""), "application/json");
+            await client.Keyspace("default").PutAsync(prefix + price, row, cancellationToken: Token);
+        }
+
+        var items = client.Keyspace<Item>("default").Query(prefix);
+
+        Assert.Equal(2, await items.Where(i => i.Price > 100).CountAsync(Token));
+        Assert.Equal([9, 120, 1000], await items.OrderBy(i => i.Price).Select(e => e.Value.Price).ToListAsync(Token));
+        Assert.Equal(1000, await items.MaxAsync(i => i.Price, Token));
+    }
 
     [Theory, MemberData(nameof(Forms))]
     public async Task Numbers_in_strings_are_compared_sorted_added_and_grouped(Form form)
@@ -222,7 +243,7 @@ public sealed class SpellingTests(Hosts hosts)
 
         async Task<IEnumerable<string?>> PageAtAsync(int offset, int limit)
         {
-            System.Linq.Expressions.Expression<Func<Item, string?>> code = i => i.Code;
+            Expression<Func<Item, string?>> code = i => i.Code;
             IEnumerable<object> items = (await shelf.Query.OrderBy(code).PageAtAsync(offset, limit, Token)).Items;
             return items.Select(each =>
                 (each is Entry<Item> entry ? entry.Value : ((StoredState<Item>)each).State).Code

@@ -44,7 +44,8 @@ internal static class Spellings
         TimeToMinutes = 16,
         FractionDigits = 7;
 
-    private static readonly SearchValues<byte> Hex = SearchValues.Create("0123456789abcdefABCDEF"u8);
+    private static readonly SearchValues<byte> Hex = SearchValues.Create("0123456789abcdefABCDEF"u8),
+        OfDays = SearchValues.Create("-.0123456789"u8);
 
     public static MemberType[] Types { get; } = Enum.GetValues<MemberType>()[1..];
 
@@ -162,7 +163,7 @@ internal static class Spellings
             return [];
         var days = text[..(text[..colon].LastIndexOfAny((byte)'-', (byte)'.') + 1)];
         var rest = text[days.Length..];
-        if (days.ContainsAnyExcept("-.0123456789"u8) || ReadTwoDigits(ref rest) is not { } hours)
+        if (days.ContainsAnyExcept(OfDays) || ReadTwoDigits(ref rest) is not { } hours)
             return [];
         if (
             ReadAfterColon(ref rest) is not { } minutes
