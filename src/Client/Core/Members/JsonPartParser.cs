@@ -60,6 +60,8 @@ internal sealed class JsonPartParser(ReadOnlyMemory<byte> json, bool hasRefs)
         RuntimeHelpers.EnsureSufficientExecutionStack();
         var part = new JsonPart(parent);
         var start = (int)reader.TokenStartIndex;
+        if (contract?.Kind == ContractKind.Union)
+            contract = contract.Classify(reader);
         if (contract is null && !hasRefs)
             reader.Skip(); // it is copied as a whole
         else if (reader.TokenType == JsonTokenType.StartObject)

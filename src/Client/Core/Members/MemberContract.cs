@@ -17,6 +17,9 @@ internal enum ContractKind
 
     /// <summary>An object whose names are keys, and no members.</summary>
     Dictionary,
+
+    /// <summary>The JSON of one of several types. <see cref="MemberContract.Classify"/> tells which.</summary>
+    Union,
 }
 
 /// <summary>A member that a class names, even if it neither reads nor writes it.</summary>
@@ -57,7 +60,8 @@ internal abstract class MemberContract
     public virtual bool TakesLateTypeMember => false;
 
     /// <summary>False if no value can have an unknown member, so that nobody needs to look.</summary>
-    public bool CanHaveMembers => Kind == ContractKind.Members || TypeMember is not null || Items is not null;
+    public bool CanHaveMembers =>
+        Kind is ContractKind.Members or ContractKind.Union || TypeMember is not null || Items is not null;
 
     private MemberTable Table => field ??= new([.. DescribeMembers()]);
 
@@ -69,10 +73,14 @@ internal abstract class MemberContract
     /// <param name="isNamed">False if it names none, or one that this program lacks. It is then read as this.</param>
     public MemberContract ClassAt(Utf8JsonReader reader, out bool isNamed)
     {
-        var named = TypeMember is { } member && PeekClassName(ref reader, member) is { } name ? FindClass(name) : null;
+        var named = TypeMember is { } member && PeekClassName(reader, member) is { } name ? FindClass(name) : null;
         isNamed = named is not null;
-        return named ?? this;
+        return named ?? Classify(reader) ?? this;
     }
+
+    /// <summary>Finds the type that a read infers from the content of a value; null if it infers none.</summary>
+    /// <param name="reader">At the start of the value.</param>
+    public virtual MemberContract? Classify(Utf8JsonReader reader) => null;
 
     /// <summary>Finds the member whose name the reader is at; null if the class has none.</summary>
     /// <param name="reader">At a name.</param>
@@ -100,7 +108,7 @@ internal abstract class MemberContract
     /// <summary>The class that a value of <see cref="TypeMember"/> names; null if this program lacks it.</summary>
     protected abstract MemberContract? FindClass(string name);
 
-    private string? PeekClassName(ref Utf8JsonReader reader, string member)
+    private string? PeekClassName(Utf8JsonReader reader, string member)
     {
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {

@@ -22,16 +22,21 @@ internal sealed class SystemJsonContract : MemberContract
     {
         _info = info;
         _parts = Reflected?.Describe(info.Type, Options) ?? info;
-        if (_parts.Kind != JsonTypeInfoKind.None && Nullable.GetUnderlyingType(info.Type) is { } plain)
+        if (_parts.ElementType is not null && Nullable.GetUnderlyingType(info.Type) is { } plain)
             _parts = Reflected?.Describe(plain, Options) ?? Options.GetTypeInfo(plain);
         Kind = _parts.Kind switch
         {
             JsonTypeInfoKind.Object => ContractKind.Members,
             JsonTypeInfoKind.Enumerable => ContractKind.List,
             JsonTypeInfoKind.Dictionary => ContractKind.Dictionary,
+            JsonTypeInfoKind.Union => ContractKind.Union,
             _ => ContractKind.Opaque,
         };
-        HasExtensionData = Kind == ContractKind.Members && _parts.Properties.Any(member => member.IsExtensionData);
+
+        // The serializer fills no extension data that lacks a setter.
+        HasExtensionData =
+            Kind == ContractKind.Members
+            && _parts.Properties.Any(member => member is { IsExtensionData: true, Set: not null });
         TypeMember =
             info.Converter is ValueJson.INamesClasses
                 ? Subclasses.TypeMember
@@ -66,6 +71,25 @@ internal sealed class SystemJsonContract : MemberContract
     public override string Rewrite(ReadOnlySpan<byte> json) =>
         JsonSerializer.Serialize(JsonSerializer.Deserialize(json, _info), _info);
 
+    public override MemberContract? Classify(Utf8JsonReader reader)
+    {
+        if (Kind != ContractKind.Union && _info.PolymorphismOptions is null)
+            return null;
+        if (reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray))
+            return null;
+        var own = _info.Type == Type ? _info : Options.GetTypeInfo(Type); // without Nullable
+        if (own.TypeClassifier is { } classify)
+            return classify(ref reader) is { } found ? Describe(found) : null;
+        if (Kind != ContractKind.Union)
+            return null;
+
+        // Without a classifier, a read takes an array or an object only if a single case is written so.
+        var isArray = reader.TokenType == JsonTokenType.StartArray;
+        return own
+            .UnionCases.Select(each => Describe(each.CaseType))
+            .FirstOrDefault(each => each is not null && each.Kind == ContractKind.List == isArray);
+    }
+
     protected override IEnumerable<KnownMember> DescribeMembers() =>
         _parts
             .Properties.Where(member => !member.IsExtensionData)
@@ -74,8 +98,11 @@ internal sealed class SystemJsonContract : MemberContract
 
     protected override MemberContract? FindClass(string name)
     {
-        var found = _info.Converter is ValueJson.INamesClasses own ? own.FindClass(name) : FindListedClass(name);
-        return found is null ? null : Of(Options.GetTypeInfo(found));
+        if (_info.Converter is not ValueJson.INamesClasses own)
+            return FindListedClass(name) is { } listed ? Of(Options.GetTypeInfo(listed)) : null;
+
+        // The declared class writes no name. So its own, which a reader of its base class needs, must be carried.
+        return own.FindClass(name) is { } found && found != Type ? Of(Options.GetTypeInfo(found)) : null;
     }
 
     private Type? FindListedClass(string name)

@@ -63,6 +63,8 @@ internal static class UnknownMembers
 
     private static bool MayHaveAny(ref Utf8JsonReader reader, MemberContract? contract, bool hasRefs)
     {
+        if (contract?.Kind == ContractKind.Union)
+            contract = contract.Classify(reader);
         if (reader.TokenType == JsonTokenType.StartObject && contract is not null)
             return ObjectMayHaveAny(ref reader, contract, hasRefs);
         if (

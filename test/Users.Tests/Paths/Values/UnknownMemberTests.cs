@@ -108,6 +108,39 @@ public sealed partial class UnknownMemberTests
     }
 
     [Fact]
+    public void An_update_as_the_subclass_itself_keeps_its_name()
+    {
+        var stored = Replace<Line>("", new Heading("a"));
+
+        Assert.Equal(stored.Replace("'a'", "'b'", StringComparison.Ordinal), Replace(stored, new Heading("b")));
+    }
+
+    [Fact]
+    public void Members_follow_the_case_of_a_union()
+    {
+        Assert.Equal("{'r':2,'x':1}", Replace<OneOrMany>("{'r':1,'x':1}", new Circle(2)));
+        Assert.Equal("[{'r':1,'x':1}]", Replace<OneOrMany?>("[{'r':1,'x':1}]", new Circle[] { new(1) }));
+        Assert.Equal("[{'r':1}]", Replace<OneOrMany>("{'r':1,'x':1}", new Circle[] { new(1) }));
+        Assert.Equal("'none'", Replace<OneOrMany>("{'r':1,'x':1}", "none"));
+        Assert.Equal("[{'r':1,'x':1}]", Replace<Drawn[]>("[{'r':1,'x':1},{'side':1,'x':2}]", [new Circle(1)]));
+        Assert.Equal("{'side':2}", Replace<Drawn>("{'r':1,'x':1}", new Square(2)));
+    }
+
+    [Fact]
+    public void Members_follow_the_class_that_a_classifier_finds()
+    {
+        Assert.Equal("{'lives':8,'x':1}", Replace<Pet>("{'lives':9,'x':1}", new Cat(8)));
+        Assert.Equal("{'tricks':1}", Replace<Pet>("{'lives':9,'x':1}", new Dog(1)));
+    }
+
+    [Fact]
+    public void Extension_data_that_a_read_does_not_fill_keeps_nothing()
+    {
+        Assert.Empty(JsonSerializer.Deserialize("""{"x":1}""", UnknownJson.Default.UnsetRest)!.Rest);
+        Assert.Equal("{'x':1}", Replace("{'x':1}", new(), UnknownJson.Default.UnsetRest));
+    }
+
+    [Fact]
     public void Members_follow_a_class_that_an_attribute_lists()
     {
         Assert.Equal("{'kind':1,'r':2,'x':1}", Replace<Figure>("{'kind':1,'r':1,'x':1}", new Circle(2)));
@@ -229,6 +262,40 @@ public sealed partial class UnknownMemberTests
 
     internal sealed record Poll(string Text, int Votes) : Line(Text);
 
+    internal record Heading(string Text) : Line(Text);
+
+    internal sealed record Square(int Side);
+
+    internal union OneOrMany(Circle, Circle[], string);
+
+    [JsonUnion(TypeClassifier = typeof(JsonUnionTypeStructuralClassifier))]
+    internal union Drawn(Circle, Square);
+
+    [JsonPolymorphic(TypeClassifier = typeof(PetClassifier))]
+    [JsonDerivedType(typeof(Cat))]
+    [JsonDerivedType(typeof(Dog))]
+    internal abstract record Pet;
+
+    internal sealed record Cat(int Lives) : Pet;
+
+    internal sealed record Dog(int Tricks) : Pet;
+
+    internal sealed class PetClassifier : JsonTypeClassifierFactory<Pet>
+    {
+        public override JsonTypeClassifier CreateJsonClassifier(
+            JsonTypeClassifierContext context,
+            JsonSerializerOptions options
+        ) =>
+            (ref reader) =>
+                JsonElement.ParseValue(ref reader).TryGetProperty("lives", out _) ? typeof(Cat) : typeof(Dog);
+    }
+
+    internal sealed class UnsetRest
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement> Rest { get; } = [];
+    }
+
     internal readonly record struct Point(int X);
 
     internal sealed record Nested(Line? Line, Point? Point)
@@ -301,5 +368,6 @@ public sealed partial class UnknownMemberTests
     }
 
     [JsonSerializable(typeof(Generated))]
+    [JsonSerializable(typeof(UnsetRest))]
     private sealed partial class UnknownJson : JsonSerializerContext;
 }
