@@ -19,7 +19,7 @@ internal sealed class UnreadMembers
     private readonly JsonTypeInfo _type;
 
     /// <summary>
-    /// Read-only fields, and properties without a setter that show a field, by their stored names. A constructor may
+    /// Read-only fields, and properties without a setter that read a field, by their stored names. A constructor may
     /// give them the same value again, so only a trial can tell.
     /// </summary>
     private readonly Dictionary<string, MemberInfo> _withoutSetter = [];
@@ -85,14 +85,25 @@ internal sealed class UnreadMembers
 
     /// <summary>A native program has no code to look at, and knows only its automatic properties.</summary>
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "A getter keeps the field that it reads.")]
-    private static bool ShowsField(PropertyInfo property) =>
-        RuntimeFeature.IsDynamicCodeSupported
-            ? Getters.FindField(property) is not null
-            : property.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
+    private static bool ReadsUnsetField(PropertyInfo property, JsonTypeInfo owner)
+    {
+        if (!RuntimeFeature.IsDynamicCodeSupported)
+            return property.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
+        var unset = StoredMembers.FieldsOf(owner.Type).Where(field => !field.IsPublic).ToList();
+        foreach (var member in owner.Properties.Where(member => ValueJson.IsRead(member, owner)))
+        {
+            var set = member.AttributeProvider is PropertyInfo shown
+                ? Getters.FindField(shown)
+                : member.AttributeProvider as FieldInfo;
+            unset.RemoveAll(field => set is not null && field.HasSameMetadataDefinitionAs(set));
+        }
+
+        return Getters.ReadsAny(property, unset);
+    }
 
     private void Visit(JsonTypeInfo type, HashSet<Type> seen)
     {
-        if (type.Kind == JsonTypeInfoKind.None || !seen.Add(type.Type))
+        if (type is { Kind: JsonTypeInfoKind.None, ElementType: null } || !seen.Add(type.Type))
             return;
         MayLoseSubclass |= LosesSubclasses(type) && HasSubclass(type.Type);
         if (FindUnwrittenField(type) is { } field)
@@ -104,11 +115,12 @@ internal sealed class UnreadMembers
         [
             type.ElementType,
             .. type.PolymorphismOptions?.DerivedTypes.Select(each => each.DerivedType) ?? [],
+            .. type.UnionCases.Select(each => each.CaseType),
         ];
         foreach (var member in type.Properties.Where(member => member.Get is not null))
         {
             if (!ValueJson.IsRead(member, type))
-                NoteUnread(member);
+                NoteUnread(member, type);
             else if (member.CustomConverter is null)
                 parts.Add(member.PropertyType);
         }
@@ -120,7 +132,7 @@ internal sealed class UnreadMembers
         }
     }
 
-    private void NoteUnread(JsonPropertyInfo member)
+    private void NoteUnread(JsonPropertyInfo member, JsonTypeInfo owner)
     {
         if (
             member.AttributeProvider is not MemberInfo declared
@@ -129,7 +141,7 @@ internal sealed class UnreadMembers
             return;
         if (declared is PropertyInfo { SetMethod.IsPublic: false })
             _refusal ??= NotSet(declared, "its setter is not public");
-        else if (declared is not PropertyInfo property || ShowsField(property))
+        else if (declared is not PropertyInfo property || ReadsUnsetField(property, owner))
             _withoutSetter.TryAdd(member.Name, declared);
     }
 

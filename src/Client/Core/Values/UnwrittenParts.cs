@@ -52,6 +52,10 @@ internal static class UnwrittenParts
                     Visit(content, member.PropertyType, options, known: null, seen);
             }
         }
+        else if (type.UnionDeconstructor?.Invoke(value) is ({ } caseType, var ofCase))
+        {
+            Visit(ofCase, caseType, options, known: null, seen);
+        }
         else if (((value as IDictionary)?.Values ?? value as IEnumerable) is { } items)
         {
             foreach (var item in items)

@@ -17,6 +17,7 @@ public sealed partial class UnreadMemberTests(Databases databases)
     {
         await RefusesAsync(new Account(), UnreadJson.Default.Account, "Account.Balance");
         await RefusesAsync(new Bank([]), UnreadJson.Default.Bank, "Account.Balance");
+        await RefusesAsync([new Account()], UnreadJson.Default.NullablePayerArray, "Account.Balance");
     }
 
     [Fact]
@@ -27,6 +28,8 @@ public sealed partial class UnreadMemberTests(Databases databases)
 
         await RefusesAsync(new Member { Roles = { "admin" } }, UnreadJson.Default.Member, "Member.Roles");
         await RefusesAsync([counted], UnreadJson.Default.MemberArray, "Member.Visits");
+        await RefusesAsync(new Purse(cents: 150), UnreadJson.Default.Purse, "Purse.Total");
+        await RefusesAsync(new Purse { Notes = { "a" } }, UnreadJson.Default.Purse, "Purse.Notes");
     }
 
     [Fact]
@@ -34,6 +37,7 @@ public sealed partial class UnreadMemberTests(Databases databases)
     {
         await RefusesAsync(new Point { X = 1 }, UnreadJson.Default.Point, "Point.X");
         await RefusesAsync([new Dog("Rex", Age: 3)], UnreadJson.Default.AnimalArray, "Dog would be stored as Animal");
+        await RefusesAsync(new Dog("Rex", Age: 3), UnreadJson.Default.Guest, "Dog would be stored as Animal");
 
         await databases
             .Client.Keyspace("default", UnreadJson.Default.AnimalArray)
@@ -74,6 +78,10 @@ public sealed partial class UnreadMemberTests(Databases databases)
 
     internal sealed record Bank(Dictionary<string, Account[]> Branches);
 
+    internal union Payer(Account, string);
+
+    internal union Guest(Animal, string);
+
     internal record Animal(string Name);
 
     internal sealed record Dog(string Name, int Age) : Animal(Name);
@@ -94,18 +102,35 @@ public sealed partial class UnreadMemberTests(Databases databases)
         public void Visit() => _visits++;
     }
 
+    internal sealed class Purse(long cents)
+    {
+        public Purse()
+            : this(cents: 0) { }
+
+        public decimal Total => cents / 100m;
+
+        public List<string> Notes => field ??= [];
+    }
+
     internal sealed class Order(int amount)
     {
         [JsonInclude]
         public int Included = 1;
 
         private static int _reads;
+        private int _extra;
 
         public int Amount { get; private set; } = amount;
 
         public int Total => Amount * 2;
 
-        public int ChangesAtEachRead => Interlocked.Increment(ref _reads) + Amount;
+        public int ChangesAtEachRead => Interlocked.Increment(ref _reads) + Amount + _extra;
+
+        public int Extra
+        {
+            get => _extra;
+            set => _extra = Math.Abs(value);
+        }
 
         public string Kind { get; } = "order";
 
@@ -124,6 +149,9 @@ public sealed partial class UnreadMemberTests(Databases databases)
     [JsonSerializable(typeof(Animal[]))]
     [JsonSerializable(typeof(Point))]
     [JsonSerializable(typeof(Bank))]
+    [JsonSerializable(typeof(Payer?[]))]
+    [JsonSerializable(typeof(Purse))]
+    [JsonSerializable(typeof(Guest))]
     [JsonSerializable(typeof(Member[]))]
     [JsonSerializable(typeof(Order))]
     private sealed partial class UnreadJson : JsonSerializerContext;
