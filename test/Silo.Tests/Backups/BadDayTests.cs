@@ -141,7 +141,8 @@ public sealed class BadDayTests : BucketTestBase
 
         public async Task StartAsync(bool awaitsRestore)
         {
-            await using (var init = GrainDbProcess.Start(_directory.Path, Command("init")))
+            // This cluster has one node, so it leaves out --nodes 3.
+            await using (var init = GrainDbProcess.Start(_directory.Path, Command("init")[..^2]))
                 await init.EndsWellAsync(Token);
             _variables["GRAINDB_CA"] = _directory["data/ca.pem"];
             _variables["GRAINDB_KEY"] = (await File.ReadAllTextAsync(_directory["data/admin.key"], Token)).Trim();
