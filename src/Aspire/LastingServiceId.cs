@@ -5,8 +5,9 @@ namespace Aspire.Hosting;
 
 /// <summary>
 /// Orleans stores states and reminders under its service id. Without <c>WithServiceId</c>, Aspire generates another id
-/// for each run, so grains would begin empty although the database has kept their states. A silo that uses GrainDb
-/// therefore gets the name of that parameter, such as <c>house-service-id</c>, which is the same in every run.
+/// for each run, so grains would begin empty although the database has kept their states. Every resource therefore
+/// gets the name of that parameter, such as <c>house-service-id</c>, which is the same in every run. That includes
+/// those without a provider of GrainDb, because a client finds its silos under their service id.
 /// </summary>
 internal static class LastingServiceId
 {
@@ -24,11 +25,7 @@ internal static class LastingServiceId
         if (
             variables.GetValueOrDefault(Variable) is ParameterResource { Default: GenerateParameterDefault } id
             && configuration[$"Parameters:{id.Name}"] is null
-            && variables.Any(IsProviderOfGrainDb)
         )
             variables[Variable] = id.Name;
     }
-
-    private static bool IsProviderOfGrainDb(KeyValuePair<string, object> variable) =>
-        variable.Key.EndsWith("__ProviderType", StringComparison.Ordinal) && variable.Value is "GrainDb";
 }
