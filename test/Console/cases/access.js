@@ -52,7 +52,10 @@ export function accessCases() {
         },
     );
 
-    scenario('a key for monitoring is told which role the console needs', { role: 'monitor' }, async tab => {
+    scenario('a key for monitoring is told which role the console needs', { role: 'reader' }, async tab => {
+        const { key } = await cluster.call('POST', '/v1/admin/keys', { name: 'prometheus', role: 'monitor' });
+        await tab.button('Sign out').click();
+        await tab.signIn(key);
         await tab.sees('The console needs an API key with the role reader.');
         assert.deepEqual(await tab.page.locator('header a').allTextContents(), []);
     });
