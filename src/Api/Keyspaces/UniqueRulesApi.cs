@@ -41,9 +41,9 @@ internal sealed class UniqueRulesApi(IUniqueRules rules)
         one.MapPut("", RegisterAsync)
             .Needs(Permission.ScopedWriter)
             .WithName("registerUniqueRule")
-            .WithSummary("Register a unique rule, and begin its verification")
+            .WithSummary("Register a unique rule")
             .WithDescription(
-                "Afterwards a put of the rule's keys must name it, and a scan sees all puts that did not. "
+                "Begins a verification. A put of its keys must now name it, and a scan sees all that did not. "
                     + "Reserve the values of these keys, and then end the verification with the ticket."
             )
             .WithNotAfter()

@@ -52,6 +52,8 @@ public sealed class ErrorTableTests
     [InlineData("index_not_found", 404, "notApplied")]
     [InlineData("index_needed", 400, "notApplied")]
     [InlineData("index_not_ready", 503, "notApplied")]
+    [InlineData("unique_rule_required", 409, "notApplied")]
+    [InlineData("unique_rule_unverified", 409, "notApplied")]
     [InlineData("lease_ended", 410, "notApplied")]
     [InlineData("overloaded", 429, "notApplied")]
     [InlineData("memory_full", 503, "notApplied")]

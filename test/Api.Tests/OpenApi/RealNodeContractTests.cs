@@ -67,6 +67,7 @@ public sealed class RealNodeContractTests : IDisposable
         await UseTransactionsAsync();
         await UseLeasesAsync();
         await UseQueriesAsync();
+        await UseUniqueRulesAsync();
         await UseSagasAsync();
         await OperateAsync();
         foreach (
@@ -164,6 +165,18 @@ public sealed class RealNodeContractTests : IDisposable
         await SendAsync("GET /v1/keyspaces/s/indexes");
         await SendAsync("GET /v1/keyspaces/s/indexes/i");
         await SendAsync("DELETE /v1/keyspaces/s/indexes/i");
+    }
+
+    private async Task UseUniqueRulesAsync()
+    {
+        const string Rule = "/v1/keyspaces/s/unique-rules/email";
+        await SendAsync($"GET {Rule}");
+        var ticket = await SendAsync($"PUT {Rule}", """{"prefix":"users/","suffix":"a"}""", "ticket");
+        await SendAsync($"POST {Rule}/verified", $$"""{"ticket":"{{ticket}}"}""");
+        await SendAsync("PUT /v1/kv/s/users/ada?unique=email", "1");
+        await SendAsync("GET /v1/keyspaces/s/unique-rules");
+        await SendAsync($"POST {Rule}/suspend");
+        await SendAsync($"DELETE {Rule}");
     }
 
     private async Task UseLeasesAsync()

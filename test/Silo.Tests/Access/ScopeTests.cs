@@ -59,6 +59,31 @@ public sealed class ScopeTests(ClosedServer server)
     }
 
     [Fact]
+    public async Task A_writer_registers_unique_rules_only_within_its_scopes_and_lifts_none()
+    {
+        const string Rules = "/v1/keyspaces/hashed/unique-rules";
+        var secret = await server.CreateAsync("writer", Scopes);
+        var wide = await server.SendAsync(server.Admin, $"PUT {Rules}/wide", "{'prefix':'others/'}");
+        (string Request, string? Body, int Status)[] requests =
+        [
+            ($"PUT {Rules}/own", "{'prefix':'a/ruled/'}", 200),
+            ($"PUT {Rules}/new", "{'prefix':'others/'}", 403),
+            ($"POST {Rules}/wide/verified", $"{{'ticket':'{wide.Json["ticket"]}'}}", 403),
+            ($"POST {Rules}/own/suspend", null, 403),
+            ($"DELETE {Rules}/own", null, 403),
+        ];
+
+        foreach (var (request, body, status) in requests)
+            Assert.Equal(status, (await server.SendAsync(secret, request, body)).Status);
+
+        var listed = (await server.SendAsync(secret, $"GET {Rules}")).Json["rules"]!.AsArray();
+        Assert.Equal("own", (string?)Assert.Single(listed)!["name"]);
+        Assert.Null((await server.SendAsync(secret, $"GET {Rules}/wide")).Json["prefix"]);
+        foreach (var name in (string[])["own", "wide"])
+            await server.SendAsync(server.Admin, $"DELETE {Rules}/{name}");
+    }
+
+    [Fact]
     public async Task A_key_neither_sees_nor_uses_an_index_beyond_its_scopes()
     {
         const string Indexes = "/v1/keyspaces/hashed/indexes",

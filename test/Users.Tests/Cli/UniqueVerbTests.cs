@@ -1,6 +1,5 @@
 using GrainDb.Client;
 using GrainDb.Grains.Node;
-using GrainDb.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cli.Tests;

@@ -25,16 +25,19 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
         var status = await RegisterAsync(enforces: true, await IsInUseAsync(store, rule));
         await foreach (var keys in store.ScanKeysAsync(rule.Reservations).Where(rule.IsReservation).Chunk(BatchKeys))
             await CommitAsync(keys, DeleteDeadAsync);
-        return await ReserveAllAsync(status);
+        return await ReserveAllAsync(status, isLenient: false);
     }
 
-    /// <summary>Does only what a new value must wait for. It ends no suspension.</summary>
+    /// <summary>
+    /// Does only what a new value must wait for. It ends no suspension. An inherited rule passes over the keys that it
+    /// cannot read, or a single such key would stop all new values after the upgrade.
+    /// </summary>
     /// <param name="enforces">True for a new rule without keys, and false for one that is in use.</param>
     public async Task RunAtFirstUseAsync(bool enforces)
     {
         var status = await RegisterAsync(enforces, isInUse: !enforces);
         if (status.State == RuleStatus.Unverified)
-            await ReserveAllAsync(status);
+            await ReserveAllAsync(status, isLenient: status.Inherited);
     }
 
     /// <summary>
@@ -61,11 +64,11 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
         );
     }
 
-    private async Task<List<(RawKey, RawKey)>> ReserveAllAsync(RuleStatus status)
+    private async Task<List<(RawKey, RawKey)>> ReserveAllAsync(RuleStatus status, bool isLenient)
     {
         List<(RawKey, RawKey)> duplicates = [];
         await foreach (var keys in store.ScanKeysAsync(rule.Prefix).Where(rule.Covers).Chunk(BatchKeys))
-            duplicates.AddRange(await CommitAsync(keys, (plan, some) => ReserveAsync(plan, some, status)));
+            duplicates.AddRange(await CommitAsync(keys, (plan, some) => ReserveAsync(plan, some, status, isLenient)));
         if (status.Ticket is { } ticket)
             await store.Registry.AskAsync(store, rule, (keyspace, name, token) =>
                 store.Registry.Backend.CompleteAsync(keyspace, name, ticket, token)
@@ -113,11 +116,18 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
     /// A new reservation needs no check of its key: if that has changed meanwhile, the reservation is merely dead. A
     /// duplicate is reported only if both keys had the value at one moment.
     /// </summary>
-    private async Task<List<(RawKey, RawKey)>> ReserveAsync(UniquePlan plan, RawKey[] keys, RuleStatus status)
+    private async Task<List<(RawKey, RawKey)>> ReserveAsync(
+        UniquePlan plan,
+        RawKey[] keys,
+        RuleStatus status,
+        bool isLenient
+    )
     {
         List<UniqueValue> values = [];
         foreach (var key in keys)
         {
+            if (isLenient && !CanRead(plan, key))
+                continue;
             if (plan[key] is { } row && rule.ReservationOf(key, row.Value) is { } reservation)
                 values.Add(new(rule, key, reservation));
         }
@@ -128,6 +138,9 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
         List<(RawKey, RawKey)> duplicates = [];
         foreach (var same in values.GroupBy(value => value.Reservation))
         {
+            // The reservation stays, so a write of this value fails at that owner too.
+            if (isLenient && plan.OwnerOf(same.Key) is { } named && !CanRead(plan, named))
+                continue;
             if (LiveOwnerOf(plan, same.Key) is not { } owner)
             {
                 owner = same.First().Key;
@@ -143,6 +156,19 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
         }
 
         return duplicates;
+    }
+
+    private bool CanRead(UniquePlan plan, RawKey key)
+    {
+        try
+        {
+            _ = plan[key] is { } row ? rule.ReservationOf(key, row.Value) : null;
+            return true;
+        }
+        catch (Exception unread) when (unread is FormatException or InvalidOperationException)
+        {
+            return false;
+        }
     }
 
     private RawKey? LiveOwnerOf(UniquePlan plan, RawKey reservation) =>

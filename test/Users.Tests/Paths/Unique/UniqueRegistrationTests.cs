@@ -157,6 +157,33 @@ public sealed class UniqueRegistrationTests(ClusterFixture fixture) : UniqueTest
     }
 
     [Fact]
+    public async Task A_key_that_a_rule_of_0_7_0_cannot_read_stops_no_sign_up_and_the_verification_names_it()
+    {
+        var users = Unbound.With("email", user => user.Email!.Trim());
+        await Unbound.PutManyAsync(("ada", Ada), ("null", new(Email: null)));
+        await Fixture.Client.Keyspace(Users.Keyspace).PutAsync(KeyOf("count"), "[]", null, Ending);
+        await SignUpAsync("bob", Bob.Email!, rule: null);
+
+        await users.PutAsync("dan", new("dan@"));
+
+        Assert.Equal("ada", await users.RefuserOfAsync(() => users.PutAsync("eve", Ada)));
+        var unread = await Assert.ThrowsAsync<ValueFormatException>(() => users.VerifyAsync("email"));
+        Assert.Equal(KeyOf("count"), unread.Key.ToString());
+    }
+
+    [Fact]
+    public async Task A_rule_binds_the_keys_of_a_keyspace_with_hashed_ranges()
+    {
+        await Fixture.CreateAsync("/v1/keyspaces/unique-hashed", """{"partitioning":"hash","partitions":2}""");
+        var bare = Fixture.Client.Keyspace<int>("unique-hashed");
+
+        await bare.WithUnique("seat", "seats/", [seat => seat]).PutAsync("seats/ada", 7, null, Ending);
+
+        await RefusalAsync(Required, () => bare.PutAsync("seats/eve", 7, null, Ending));
+        await bare.PutAsync("rows/eve", 7, null, Ending);
+    }
+
+    [Fact]
     public async Task Beside_a_node_of_0_7_0_no_put_names_the_rule_and_nothing_fails()
     {
         using var handler = new WatchedHandler();
