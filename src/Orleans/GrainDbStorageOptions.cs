@@ -18,7 +18,9 @@ public sealed class GrainDbStorageOptions() : GrainDbProviderOptions("orleans-st
         set => GivenRetention = value;
     }
 
-    /// <summary>Turns states into bytes. By default it is that of the silo, which writes JSON.</summary>
+    /// <summary>
+    /// Turns states into bytes. By default it writes the JSON of the silo, and restores more members than that does.
+    /// </summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
     /// <summary>

@@ -248,14 +248,17 @@ public sealed class ChangedStateTests(Hosts hosts)
                 ? silo.GetRequiredService<IGrainStorageSerializer>()
                 : new SystemTextJsonGrainStorageSerializer(Options.Create(options))
         );
-        _storage = new(format, new(format, null, false, silo), new(format, [], silo, "changed"), silo);
+        var unique = new UniqueStates(format, [], false, silo, "changed");
+        _storage = new(format, new(format, unique, null, false, silo), unique, silo);
     }
 
     private Task StoreAsync<T>(T state) => WriteAsync(new GrainState<T>(state));
 
     private Task WriteAsync<T>(GrainState<T> state) => _storage.WriteStateAsync("post", _grain, state, Token);
 
-    /// <summary>Reads the state as a release would that has these classes. In real releases they keep their names.</summary>
+    /// <summary>
+    /// Reads the state as a release would that has these classes. In real releases they keep their names.
+    /// </summary>
     private async Task<GrainState<T>> ReadAsync<T>()
     {
         var key = Format.KeyOf(_grain, "post");

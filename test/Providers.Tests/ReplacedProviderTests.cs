@@ -77,6 +77,23 @@ public sealed class ReplacedProviderTests(Hosts hosts)
         Assert.Empty(hosts[Way.Network].GetRequiredService<Logged>().Find(9707));
     }
 
+    [Fact]
+    public async Task Two_states_of_a_grain_cannot_share_a_row()
+    {
+        await RefusedAsync(
+            "storages 'left' and 'right': they share a keyspace, so the states 'note' of TwinGrain",
+            () =>
+                Beside(silo => silo.AddGrainDbGrainStorage("left", _ => { }).AddGrainDbGrainStorage("right", _ => { }))
+        );
+
+        using var apart = Beside(silo =>
+            silo.AddGrainDbGrainStorage("left", _ => { })
+                .AddGrainDbGrainStorage("right", options => options.Keyspace = "right")
+        );
+        foreach (var validator in apart.Services.GetServices<IConfigurationValidator>())
+            validator.ValidateConfiguration();
+    }
+
     private static async Task RefusedAsync(string reason, Func<IHost> build)
     {
         var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(async () =>
@@ -88,4 +105,17 @@ public sealed class ReplacedProviderTests(Hosts hosts)
     }
 
     private IHost Beside(Action<ISiloBuilder> add) => hosts.BuildBeside(NewName(), add);
+
+    public interface ITwin : IGrainWithStringKey
+    {
+        Task<bool> AreEqualAsync();
+    }
+
+    public sealed class TwinGrain(
+        [PersistentState("note", "left")] IPersistentState<Note> left,
+        [PersistentState("note", "right")] IPersistentState<Note> right
+    ) : Grain, ITwin
+    {
+        public Task<bool> AreEqualAsync() => Task.FromResult(left.State.Text == right.State.Text);
+    }
 }

@@ -35,8 +35,8 @@ public sealed class StateSerializerTests(Hosts hosts)
     [InlineData(typeof(Filtered), "[ada]")]
     [InlineData(typeof(Party), "bob ada True 1")]
     [InlineData(typeof(Statics), "5 7 [] 0 [reader]")]
-    [InlineData(typeof(Nulls), "a null 0 1 True")]
-    [InlineData(typeof(TwoConstructors), "3")]
+    [InlineData(typeof(Nulls), "a null 0 1 True 0 Sunday")]
+    [InlineData(typeof(TwoConstructors), "3 (4, 5) NEXT")]
     public void A_state_comes_back_as_it_was(Type shape, string expected)
     {
         var state = Changed(shape);
@@ -56,8 +56,8 @@ public sealed class StateSerializerTests(Hosts hosts)
     [InlineData(typeof(Team), "[ada] [2] 100 ada True")]
     [InlineData(typeof(Filtered), "[ada]")]
     [InlineData(typeof(Party), "bob ada False 1")]
-    [InlineData(typeof(Nulls), "a 127.0.0.1 3 1 True")]
-    [InlineData(typeof(TwoConstructors), "3")]
+    [InlineData(typeof(Nulls), "a 127.0.0.1 3 1 True 1 Friday")]
+    [InlineData(typeof(TwoConstructors), "3 (4, 5) NEXT")]
     public void A_state_of_0_7_0_opens_with_all_that_was_stored(Type shape, string expected) =>
         Assert.Equal(expected, Ours.Decode<IShape>(Orleans.Encode(Changed(shape)))!.Show());
 
@@ -74,6 +74,37 @@ public sealed class StateSerializerTests(Hosts hosts)
             Orleans.Decode<IShape>(Ours.Encode(state))!.Show()
         );
     }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_query_finds_new_states_and_those_of_0_7_0_by_what_a_read_gives(Way way)
+    {
+        var ours = new StateFormat(hosts.NewTable(way), Ours.Own!);
+        var closed = (Account)Changed(typeof(Account));
+        await ours.Table.CommitAsync(
+            [
+                Put("closed", ours.Encode(closed)),
+                Put("old", Orleans.Encode(closed)),
+                Put("new", ours.Encode(new Account())),
+            ],
+            Token
+        );
+        var query = new StateQueries(ours, hosts[way], "Default").Query<IMembership, Account>("account");
+
+        Assert.Equal(["closed"], await KeysAsync(query.Where(each => !each.IsActive)));
+        Assert.Equal(["new", "old"], await KeysAsync(query.Where(each => each.IsActive)));
+        Assert.Equal(["closed", "old"], await KeysAsync(query.Where(each => each.Balance > 50)));
+        Assert.Equal(["new"], await KeysAsync(query.Where(each => each.Roles.Contains("reader"))));
+
+        Rows.RowWrite Put(string key, Client.Blob value) =>
+            ours.Table.Put(ours.KeyOf(hosts.Grain<IMembership>(way, key).GetGrainId(), "account"), value);
+
+        static ValueTask<List<string>> KeysAsync(StateQuery<Account> found) =>
+            found.Select(each => $"{each.Id.Key}").Order().ToListAsync(Token);
+    }
+
+    [Fact]
+    public void A_stored_null_of_a_member_that_is_no_longer_nullable_gives_the_initializer() =>
+        Assert.True(Ours.Decode<Account>("""{"IsActive":null}""")!.IsActive);
 
     [Fact]
     public void The_settings_of_the_silo_apply_and_stay_as_they_are()

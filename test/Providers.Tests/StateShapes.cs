@@ -151,7 +151,8 @@ public static class StateShapes
         }
 
         public string Show() =>
-            $"{Join(_members)} {Join(_numbers)} {_balance:0} {Captain} {Captain is not null && _members.Contains(Captain)}";
+            $"{Join(_members)} {Join(_numbers)} {_balance:0} {Captain} "
+            + $"{Captain is not null && _members.Contains(Captain)}";
     }
 
     /// <summary>A read skips the computed member, in which the objects stand.</summary>
@@ -256,7 +257,9 @@ public static class StateShapes
         public int Tries { get; set; } = 3;
     }
 
-    /// <summary>Orleans' converters throw at a null, and so may a setter.</summary>
+    /// <summary>
+    /// Orleans' converters throw at a null, and so may a setter. Some structs have no JSON as a default.
+    /// </summary>
     [GenerateSerializer]
     public sealed class Nulls : IShape
     {
@@ -278,6 +281,24 @@ public static class StateShapes
         [Id(5), JsonProperty(Required = Required.DisallowNull)]
         public string? Optional { get; set; }
 
+        [Id(6)]
+        public GrainId Owner { get; set; }
+
+        [Id(7)]
+        public ImmutableArray<int> Unset { get; set; }
+
+        [Id(8)]
+        public StreamId Stream { get; set; }
+
+        [Id(9), JsonConverter(typeof(Newtonsoft.Json.Converters.UnixDateTimeConverter))]
+        public DateTime Since { get; set; }
+
+        [Id(10)]
+        public TimeSpan Pause { get; set; } = TimeSpan.FromSeconds(1);
+
+        [Id(11), JsonConverter(typeof(Newtonsoft.Json.Converters.StringEnumConverter))]
+        public DayOfWeek Day { get; set; } = DayOfWeek.Friday;
+
         public string? Name
         {
             get => _name;
@@ -287,12 +308,13 @@ public static class StateShapes
         public void Change(IGrainFactory grains)
         {
             (Friend, Address, Invitation) = (grains.GetGrain<INoteGrain>("a"), null, new(null, null) { Tries = 0 });
+            (Pause, Day) = (default, default);
             Invitation.Tags.SymmetricExceptWith(["new", "Old"]);
         }
 
         public string Show() =>
             $"{Friend?.GetPrimaryKeyString()} {Address?.ToString() ?? "null"} {Invitation?.Tries} "
-            + $"{Invitation?.Tags.Count} {Invitation?.Tags.Contains("OLD")}";
+            + $"{Invitation?.Tags.Count} {Invitation?.Tags.Contains("OLD")} {Pause.Seconds} {Day}";
     }
 
     [GenerateSerializer]
@@ -312,9 +334,23 @@ public static class StateShapes
         [Id(0)]
         public Span? Span { get; private set; }
 
-        public void Change(IGrainFactory grains) => Span = new(3);
+        [Id(1)]
+        public Tuple<int, int> Pair { get; set; } = Tuple.Create(1, 1);
 
-        public string Show() => $"{Span?.Days}";
+        [Id(2)]
+        public Code Code { get; set; } = new("first");
+
+        public void Change(IGrainFactory grains) => (Span, Pair, Code) = (new(3), Tuple.Create(4, 5), new("next"));
+
+        public string Show() => $"{Span?.Days} {Pair} {Code.Capitals}";
+    }
+
+    /// <summary>Its constructor would get a null, so a read can only fill an initial value.</summary>
+    [GenerateSerializer]
+    public sealed class Code(string text)
+    {
+        [Id(0)]
+        public string Capitals { get; } = text.ToUpperInvariant();
     }
 
     [GenerateSerializer]

@@ -39,7 +39,7 @@ public sealed class TransactionRecordTests(Hosts hosts)
         await storage.ReadStateAsync("note", grain, read, Token);
 
         AssertSameParticipants(written, read.State!);
-        Assert.Empty(Logs(9703, grain).Concat(Logs(9704, grain)));
+        Assert.Empty(Logs(9703, grain));
     }
 
     [Fact]
@@ -57,25 +57,30 @@ public sealed class TransactionRecordTests(Hosts hosts)
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public async Task A_serializer_that_loses_them_is_named_at_the_first_write_that_has_one(bool isManager)
+    public async Task A_serializer_that_loses_them_is_refused_at_each_write_that_has_one(bool isManager)
     {
         var (storage, grain) = (StorageOn(new UsersOwn(SystemText(_ => { }))), NewGrain());
         var state = new GrainState<TransactionalStateRecord<Note>>(new());
         state.State!.PendingStates.Add(new() { TransactionId = "alone", State = new() });
         for (var count = 0; count < ReadBackCheck.FirstWrites; count++)
             await storage.WriteStateAsync("note", grain, state, Token);
-        Assert.Empty(Logs(9704, grain));
 
         state.State = InDoubt();
         if (isManager)
             state.State.PendingStates.Clear();
         else
             state.State.Metadata.CommitRecords.Clear();
-        await storage.WriteStateAsync("note", grain, state, Token);
-        Assert.Single(Logs(9704, grain));
-        await storage.WriteStateAsync("note", grain, state, Token);
 
-        Assert.Contains(nameof(UsersOwn), Assert.Single(Logs(9704, grain)), StringComparison.Ordinal);
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            var refusal = await Assert.ThrowsAsync<OrleansException>(() =>
+                storage.WriteStateAsync("note", grain, state, Token)
+            );
+            Assert.Matches($"{nameof(UsersOwn)}.*ParticipantId", refusal.Message);
+        }
+
+        await storage.ReadStateAsync("note", grain, state, Token);
+        Assert.Equal("alone", Assert.Single(state.State.PendingStates).TransactionId);
     }
 
     private static GrainId NewGrain() => GrainId.Create("page", NewName());

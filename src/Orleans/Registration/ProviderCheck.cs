@@ -49,7 +49,8 @@ internal static partial class ProviderCheck
     [LoggerMessage(
         9707,
         LogLevel.Warning,
-        "GrainDb's {Provider} is not used, and stores nothing, because a later registration has put {Winner} in its place"
+        "GrainDb's {Provider} is not used, and stores nothing, because a later registration has put {Winner} in its "
+            + "place"
     )]
     private static partial void LogReplaced(ILogger logger, string provider, string winner);
 

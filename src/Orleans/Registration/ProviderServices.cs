@@ -40,6 +40,7 @@ internal static class ProviderServices
         services.TryAddEnumerable(
             ServiceDescriptor.Singleton<IPostConfigureOptions<GrainDbStorageOptions>, DefaultSerializer>()
         );
+        services.TryAddEnumerable(ServiceDescriptor.Transient<IConfigurationValidator, SharedRowCheck>());
         if (!isFallback)
             ProviderCheck.Add<IGrainStorage, GrainDbGrainStorage>(services, provider, name, host =>
                 string.IsNullOrEmpty(OptionsOf(host).MigrateFrom)
@@ -151,7 +152,9 @@ internal static class ProviderServices
             ?? ActivatorUtilities.CreateInstance(host, table.ImplementationType!)
         );
 
-    /// <summary>A serializer with the storage's name as its key is the user's choice, as one in the options is.</summary>
+    /// <summary>
+    /// A serializer with the storage's name as its key is the user's choice, as one in the options is.
+    /// </summary>
     private sealed class DefaultSerializer(IServiceProvider host) : IPostConfigureOptions<GrainDbStorageOptions>
     {
         private IGrainStorageSerializer OfSilo =>

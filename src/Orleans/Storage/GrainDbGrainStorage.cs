@@ -19,10 +19,7 @@ internal sealed partial class GrainDbGrainStorage(
     private readonly ILogger _logger = services.GetRequiredService<ILogger<GrainDbGrainStorage>>();
     private readonly ReadBackCheck _readBack = new(states, services.GetRequiredService<ILogger<GrainDbGrainStorage>>());
     private readonly KeptMembers _kept = new(states);
-    private readonly ParticipantCheck _participants = new(
-        states,
-        services.GetRequiredService<ILogger<GrainDbGrainStorage>>()
-    );
+    private readonly ParticipantCheck _participants = new(states);
 
     public GrainDbClient Database => states.Table.Database;
 
@@ -165,7 +162,9 @@ internal sealed partial class GrainDbGrainStorage(
 
     private T NewState<T>() => _activators.GetActivator<T>().Create();
 
-    /// <summary>It looks at the state only before its first await, because a reentrant grain can then change it.</summary>
+    /// <summary>
+    /// It looks at the state only before its first await, because a reentrant grain can then change it.
+    /// </summary>
     /// <returns>The value with the stored members that the class lacks; null if there are none.</returns>
     private async ValueTask<Blob?> CheckAndCarryAsync<T>(
         string stateName,
@@ -177,9 +176,8 @@ internal sealed partial class GrainDbGrainStorage(
     {
         try
         {
-            // A sample would report lost participants once more, with advice that does not help.
-            if (!_participants.FindsLoss(stateName, grain, state, write.Value!.Value))
-                _readBack.Sample(stateName, grain, state, write.Value.Value);
+            _participants.Require(state, write.Value!.Value);
+            _readBack.Sample(stateName, grain, state, write.Value.Value);
             return await _kept.CarryAsync<T>(write, cancellationToken);
         }
         catch (NotSupportedException cause)

@@ -51,18 +51,21 @@ internal static class InitialValues
         }
     }
 
-    /// <summary>The initial value has a subclass, which the stored one may lack, or only a constructor can set it.</summary>
-    private static bool NeedsNewObject(JsonProperty member, object initial, IContractResolver contracts) =>
-        contracts.ResolveContract(initial.GetType()) is JsonObjectContract contract
-        && (
-            (initial.GetType() != member.PropertyType && !member.PropertyType!.IsAbstract)
-            || (
-                StateContracts.HasArguments(contract)
-                && contract.Properties.Any(each =>
-                    MemberAccess.IsReadOnly(each) && StateContracts.IsArgument(contract, each)
-                )
-            )
-        );
+    /// <summary>
+    /// The initial value has a subclass, which the stored one may lack, or has fields that only its constructor sets.
+    /// A constructor that would not get all its arguments is no help.
+    /// </summary>
+    private static bool NeedsNewObject(JsonProperty member, object initial, IContractResolver contracts)
+    {
+        if (contracts.ResolveContract(initial.GetType()) is not JsonObjectContract contract)
+            return false;
+        if (!StateContracts.HasArguments(contract))
+            return initial.GetType() != member.PropertyType && !member.PropertyType!.IsAbstract;
+        return !StateContracts.SetsAllFields(contract)
+            && contract.CreatorParameters.All(each =>
+                contract.Properties.GetClosestMatchProperty(each.PropertyName!) is { Ignored: false }
+            );
+    }
 
     /// <summary>The user's code may refuse an object that nobody has filled.</summary>
     private static object? TryGet(Func<object?> get)

@@ -45,10 +45,6 @@ internal sealed class MemberAccess(IValueProvider usual, Action<object, object?>
         return (member.ValueProvider as MemberAccess)?.SetBy ?? (member.Writable ? SetBy.Both : SetBy.Neither);
     }
 
-    /// <summary>Whether it has no setter that Orleans' serializer would use.</summary>
-    public static bool IsReadOnly(JsonProperty member) =>
-        !member.Writable || member.ValueProvider is MemberAccess { SetBy: not SetBy.Both };
-
     /// <summary>The field that holds the member's value; null if the getter computes it.</summary>
     public static FieldInfo? FindField(JsonProperty member) => FindField(MemberOf(member), out _);
 

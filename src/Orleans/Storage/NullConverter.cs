@@ -5,7 +5,7 @@ namespace GrainDb.Providers.Storage;
 /// <summary>Reads a null for a converter that cannot, such as Orleans' one for grain references.</summary>
 /// <param name="inner">The member's converter.</param>
 /// <param name="mayReadNull">A user's converter gets the first try, because it may write null for a value.</param>
-internal sealed class NullConverter(JsonConverter inner, bool mayReadNull) : JsonConverter
+internal class NullConverter(JsonConverter inner, bool mayReadNull) : JsonConverter
 {
     public override bool CanRead => inner.CanRead;
 
@@ -29,14 +29,13 @@ internal sealed class NullConverter(JsonConverter inner, bool mayReadNull) : Jso
     {
         if (reader.TokenType != JsonToken.Null)
             return inner.ReadJson(reader, objectType, existingValue, serializer);
-        var none = objectType.IsValueType && Nullable.GetUnderlyingType(objectType) is null ? existingValue : null;
         try
         {
-            return mayReadNull ? inner.ReadJson(reader, objectType, existingValue, serializer) : none;
+            return mayReadNull ? inner.ReadJson(reader, objectType, existingValue, serializer) : null;
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            return none;
+            return null;
         }
     }
 }

@@ -19,6 +19,9 @@ internal sealed partial class ReadBackCheck(StateFormat states, ILogger logger)
 
     private readonly ConcurrentDictionary<Type, Writes> _byType = new();
 
+    public static NotSupportedException Unreadable(Exception cause) =>
+        new($"The serializer cannot read it back: {cause.Message} {cause.InnerException?.Message}".TrimEnd(), cause);
+
     /// <summary>Call it before the grain can change the state again.</summary>
     /// <exception cref="NotSupportedException">The serializer cannot read the state.</exception>
     public void Sample<T>(string stateName, GrainId grain, T state, Blob value)
@@ -35,10 +38,7 @@ internal sealed partial class ReadBackCheck(StateFormat states, ILogger logger)
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
             Volatile.Write(ref writes.WasUnreadable, true);
-            throw new NotSupportedException(
-                $"The serializer cannot read it back: {exception.Message} {exception.InnerException?.Message}".TrimEnd(),
-                exception
-            );
+            throw Unreadable(exception);
         }
 
         if (
@@ -57,7 +57,9 @@ internal sealed partial class ReadBackCheck(StateFormat states, ILogger logger)
     )]
     private static partial void LogLoss(ILogger logger, string state, string loss);
 
-    /// <summary>What cannot be read is mostly a class, so a write that may have brought a new one is checked too.</summary>
+    /// <summary>
+    /// What cannot be read is mostly a class, so a write that may have brought a new one is checked too.
+    /// </summary>
     private bool IsDue(Writes writes)
     {
         var number = Interlocked.Increment(ref writes.Count);

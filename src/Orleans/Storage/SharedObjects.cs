@@ -16,10 +16,14 @@ internal enum ArrangedFor
     /// </summary>
     Storage,
 
-    /// <summary><see cref="StateSerializer"/>. An object stands in the first place that a read is sure to set.</summary>
+    /// <summary>
+    /// <see cref="StateSerializer"/>. An object stands in the first place that a read is sure to set.
+    /// </summary>
     Reading,
 
-    /// <summary>The carrying of unknown members. As for reading, but those members keep sharing their objects.</summary>
+    /// <summary>
+    /// The carrying of unknown members. As for reading, but those members keep sharing their objects.
+    /// </summary>
     Carrying,
 }
 
@@ -77,7 +81,9 @@ internal sealed class SharedObjects
         return new SharedObjects(purpose, lastId: 0).WriteWhole(document.RootElement, document.RootElement, root);
     }
 
-    /// <summary>Makes a document of a part of another, with all objects that it refers to, and with new numbers.</summary>
+    /// <summary>
+    /// Makes a document of a part of another, with all objects that it refers to, and with new numbers.
+    /// </summary>
     public static ReadOnlyMemory<byte> Extract(JsonElement document, JsonElement part, int lastId) =>
         new SharedObjects(ArrangedFor.Carrying, lastId).WriteWhole(document, part, contract: null);
 

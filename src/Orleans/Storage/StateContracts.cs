@@ -22,21 +22,28 @@ internal sealed class StateContracts : IContractResolver
 
     private readonly ConcurrentDictionary<Type, JsonContract> _contracts = [];
     private readonly JsonSerializer _silo;
+    private readonly DefaultValues _defaults;
     private int _count;
 
-    private StateContracts(JsonSerializer silo) => _silo = silo;
+    private StateContracts(JsonSerializerSettings silo)
+    {
+        _silo = JsonSerializer.CreateDefault(silo);
+        _defaults = new(silo);
+    }
 
     /// <summary>How many contracts it has made.</summary>
     public int Count => Volatile.Read(ref _count);
 
     /// <summary>Returns null if the user's own code resolves the contracts.</summary>
-    public static StateContracts? TryExtend(JsonSerializer silo) =>
-        silo.ContractResolver is DefaultContractResolver resolver
+    public static StateContracts? TryExtend(JsonSerializerSettings silo) =>
+        JsonSerializer.CreateDefault(silo).ContractResolver is DefaultContractResolver resolver
         && ((Func<Type, JsonContract>)resolver.ResolveContract).Method.Module == NewContract.Module
             ? new(silo)
             : null;
 
-    /// <summary>Whether a read calls a constructor with the stored values, and only then sets the other members.</summary>
+    /// <summary>
+    /// Whether a read calls a constructor with the stored values, and only then sets the other members.
+    /// </summary>
     public static bool HasArguments(JsonObjectContract contract) =>
         contract.CreatorParameters.Count > 0
         && (contract.OverrideCreator is not null || contract.DefaultCreator is null);
@@ -44,11 +51,22 @@ internal sealed class StateContracts : IContractResolver
     public static bool IsArgument(JsonObjectContract contract, JsonProperty member) =>
         contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is not null;
 
+    /// <summary>Whether each field of the class stands behind a member that a read can set.</summary>
+    public static bool SetsAllFields(JsonObjectContract contract) =>
+        !MembersOf(contract.CreatedType)
+            .OfType<FieldInfo>()
+            .Except(
+                contract
+                    .Properties.Where(each => each is { Ignored: false, Writable: true })
+                    .Select(MemberAccess.FindField)
+            )
+            .Any();
+
     public JsonContract ResolveContract(Type type) =>
         _contracts.GetOrAdd(type, static (type, self) => self.Create(type), this);
 
     /// <summary>Orleans' own types are made for its settings. A stream's subscriptions would only grow.</summary>
-    private static bool IsOfOrleans(Type type) =>
+    public static bool IsOfOrleans(Type type) =>
         type.Assembly.GetName().Name is { } name
         && name.StartsWith("Orleans.", StringComparison.Ordinal)
         && type.Assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product.StartsWith("Microsoft") == true;
@@ -120,13 +138,13 @@ internal sealed class StateContracts : IContractResolver
                 contract.DefaultCreator = () => RuntimeHelpers.GetUninitializedObject(type);
             foreach (var member in contract.Properties.Where(member => !member.Ignored))
                 MemberAccess.Restore(member, contract);
-            SkipComputed(contract, type);
+            SkipComputed(contract);
             foreach (var member in MembersOf(type))
                 AddIfMarked(contract, member);
         }
 
         foreach (var member in contract.Properties.Where(member => !member.Ignored))
-            AdmitNull(contract, member);
+            _defaults.Admit(contract, member);
         InitialValues.Protect(contract, this);
     }
 
@@ -134,10 +152,9 @@ internal sealed class StateContracts : IContractResolver
     /// A read fills the collection that a getter returns. If stored members have all fields of the class, that could
     /// only overwrite one of them.
     /// </summary>
-    private static void SkipComputed(JsonObjectContract contract, Type type)
+    private static void SkipComputed(JsonObjectContract contract)
     {
-        var stored = contract.Properties.Where(member => member is { Ignored: false, Writable: true });
-        if (MembersOf(type).OfType<FieldInfo>().Except(stored.Select(MemberAccess.FindField)).Any())
+        if (!SetsAllFields(contract))
             return;
         foreach (var member in contract.Properties.Where(member => !member.Writable))
             member.ObjectCreationHandling ??= ObjectCreationHandling.Replace;
@@ -178,22 +195,5 @@ internal sealed class StateContracts : IContractResolver
         )
             added.PropertyName = $"_{added.PropertyName}";
         contract.Properties.Add(added);
-    }
-
-    /// <summary>With Orleans' settings no null is stored, so a converter need not be able to read one.</summary>
-    private void AdmitNull(JsonObjectContract contract, JsonProperty member)
-    {
-        if ((member.IsRequiredSpecified ? member.Required : contract.ItemRequired) == Required.DisallowNull)
-            member.NullValueHandling ??= NullValueHandling.Ignore;
-        var converter = member.Converter
-            ?? _silo.ContractResolver.ResolveContract(member.PropertyType!).Converter
-            ?? _silo.Converters.FirstOrDefault(each => each.CanConvert(member.PropertyType!));
-        if (converter is null || converter.GetType().Module == NewContract.Module)
-            return;
-        member.Converter = new NullConverter(converter, mayReadNull: !IsOfOrleans(converter.GetType()));
-
-        // For such a class, Orleans' own serializer would hand the null to the converter.
-        if (HasArguments(contract))
-            member.NullValueHandling ??= _silo.NullValueHandling;
     }
 }

@@ -39,7 +39,7 @@ internal sealed class StateSerializer : JsonGrainStorageSerializer, IGrainStorag
         if (
             ofSilo.GetType() != typeof(JsonGrainStorageSerializer)
             || SerializerShapes.FindSettings(ofSilo) is not JsonSerializerSettings given
-            || StateContracts.TryExtend(JsonSerializer.CreateDefault(given)) is not { } contracts
+            || StateContracts.TryExtend(given) is not { } contracts
         )
             return ofSilo;
 

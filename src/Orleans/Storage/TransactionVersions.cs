@@ -77,7 +77,9 @@ internal static class TransactionVersions
     private static long NumberOf(JsonElement owner, string name) =>
         Find(owner, name)?.Deserialize<long>(JsonSerializerOptions.Web) ?? 0;
 
-    /// <summary>Finds a member that is not null, whatever the serializer's policy for names has made of its name.</summary>
+    /// <summary>
+    /// Finds a member that is not null, whatever the serializer's policy for names has made of its name.
+    /// </summary>
     private static JsonElement? Find(JsonElement owner, string name)
     {
         if (owner.ValueKind != JsonValueKind.Object)

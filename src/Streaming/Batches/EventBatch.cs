@@ -40,7 +40,9 @@ internal sealed record EventBatch(
     [field: NonSerialized]
     public Type? Handler { get; private set; }
 
-    /// <summary>The indexes of the events that have another type, also of those of earlier calls; null for none.</summary>
+    /// <summary>
+    /// The indexes of the events that have another type, also of those of earlier calls; null for none.
+    /// </summary>
     [field: NonSerialized]
     public List<int>? LeftOut { get; private set; }
 

@@ -328,7 +328,9 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
         }
     }
 
-    /// <summary>A subscriber that fails does not count, because its subscription may end before it sees the row.</summary>
+    /// <summary>
+    /// A subscriber that fails does not count, because its subscription may end before it sees the row.
+    /// </summary>
     private bool IsLastToPass(LoadedRow row) =>
         !backlog.Deliveries.Any(other =>
             other != this && other._failure is null && other.Next <= row.Position && row.Position < other.End.Position

@@ -38,7 +38,9 @@ internal sealed class UntakenEvents
         }
     }
 
-    /// <summary>The subscribers that have left out an event of the row which nobody has taken, each with the reason.</summary>
+    /// <summary>
+    /// The subscribers that have left out an event of the row which nobody has taken, each with the reason.
+    /// </summary>
     public IEnumerable<(Subscriber Subscriber, string Reason)> Find(LoadedRow row, StoredBatch batch) =>
         batch
             .Events.Select(TypeOf)

@@ -1,6 +1,8 @@
 namespace GrainDb.Providers.Tests.Moves;
 
-/// <summary>Orleans' own JSON restores neither a <see cref="Balance"/>, nor <see cref="Mails"/> if that is false.</summary>
+/// <summary>
+/// Orleans' own JSON restores neither a <see cref="Balance"/>, nor <see cref="Mails"/> if that is false.
+/// </summary>
 [GenerateSerializer]
 public sealed record Money
 {

@@ -38,6 +38,9 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
 
     private bool HasGrains => form is Form.Newtonsoft or Form.SystemJson;
 
+    /// <summary>Whether the user has named Orleans' own Newtonsoft.Json serializer, in place of the default.</summary>
+    public bool HasNamedSerializer { get; init; }
+
     private Way Way => form == Form.Newtonsoft ? Way.Network : Way.OwnNode;
 
     private StateFormat Format =>
@@ -259,8 +262,9 @@ internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null
 
         var settings = OrleansJsonSerializerSettings.GetDefaultSerializerSettings(hosts[Way]);
         settings.SerializationBinder = null;
-        return new JsonGrainStorageSerializer(
+        var orleans = new JsonGrainStorageSerializer(
             new(Options.Create(new OrleansJsonSerializerOptions { JsonSerializerSettings = settings }))
         );
+        return HasNamedSerializer ? orleans : StateSerializer.InPlaceOf(orleans);
     }
 }

@@ -135,7 +135,7 @@ public sealed class TranslationTests(Hosts hosts)
     [Theory, InlineData(true), InlineData(false)]
     public async Task A_stored_default_that_a_read_passes_over_counts_as_the_initial_value(bool isOwnIndex)
     {
-        await using var shelf = new Shelf<Seat>(hosts, Form.Newtonsoft);
+        await using var shelf = new Shelf<Seat>(hosts, Form.Newtonsoft) { HasNamedSerializer = true };
         foreach (var number in (string[])["0", "0.0", "null", "1", "5", "7"])
             await shelf.PutJsonAsync($$"""{"Price":{{number}},"Stage":"New","Row":null,"Plan":null,"Tags":null}""");
         await shelf.PutJsonAsync(
