@@ -1,5 +1,6 @@
 using GrainDb.Client.Core;
 using GrainDb.Client.Core.Leasing;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
@@ -119,9 +120,11 @@ public sealed partial class Keyspace<T>
             new(Name, key.Copy()),
             ttl,
             async (lease, cancellationToken) =>
-                await WithLease(lease).TryAddAsync(key, value, cancellationToken: cancellationToken) is { } version
-                    ? Versions.ToNumber(version)
-                    : null,
+            {
+                RunningDelegate.Current = null; // taking a lock is never meant as a write of a transaction
+                var version = await WithLease(lease).TryAddAsync(key, value, cancellationToken: cancellationToken);
+                return version is null ? null : Versions.ToNumber(version);
+            },
             new KeyFollower(Backend, Name, key).WaitUntilAbsentAsync
         );
 

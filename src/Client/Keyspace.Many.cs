@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Bulk;
+using GrainDb.Client.Core.Transactions;
 
 namespace GrainDb.Client;
 
@@ -241,6 +242,7 @@ public sealed partial class Keyspace<T>
 
         async Task<IntervalStep> StepAsync(KeyRange keys, string? cursor)
         {
+            RunningDelegate.Current?.RefuseWrite(Backend);
             IntervalStep step;
             try
             {

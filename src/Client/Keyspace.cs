@@ -371,6 +371,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
 
     private async Task<bool> RemoveAsync(Key key, KeyCondition condition, CancellationToken cancellationToken)
     {
+        RunningDelegate.Current?.RefuseWrite(Backend);
         var reply = await Backend.Keys.WriteAsync(
             KeyChange.Delete(new(Name, key)),
             condition,
@@ -437,10 +438,13 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         string? expected,
         RawRow? found,
         CancellationToken cancellationToken
-    ) =>
-        Rules.Length == 0
+    )
+    {
+        RunningDelegate.Current?.RefuseWrite(Backend);
+        return Rules.Length == 0
             ? SendPutAsync(key, value, ttl, expected, cancellationToken)
             : PutUnderRulesAsync(key.Copy(), value, ttl, expected, found, cancellationToken);
+    }
 
     private KeyChange ToChange(Key key, Blob value, TimeSpan? ttl) =>
         new(new(Name, key), value, ttl)

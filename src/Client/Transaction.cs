@@ -27,6 +27,9 @@ public sealed class Transaction
 
     /// <summary>The unique rules that bind its puts. Guarded by itself.</summary>
     private readonly HashSet<UniqueRule> _rules;
+
+    /// <summary>The delegate of another transaction, if that has begun this one.</summary>
+    private readonly RunningDelegate? _outer = RunningDelegate.Current;
     private Session? _session;
 
     private Transaction(
@@ -251,6 +254,10 @@ public sealed class Transaction
         attempts.NoteBegin(couldQueue: claim is not { Keys: [_, ..] } || open.HasClaim);
 
         var transaction = new Transaction(backend, open, calls, options, attempts, rules);
+
+        // A read-only transaction has no other way to write what it has found, and meets no conflict.
+        if (!options.IsReadOnly)
+            RunningDelegate.Current = new(backend, calls);
         var isCommitSent = false;
         try
         {
@@ -321,6 +328,7 @@ public sealed class Transaction
         var (write, unique) = _calls.Prepare(() =>
         {
             Use(keyspace);
+            _outer?.RefuseWrite(_backend);
             var value = encode();
             return (
                 new KeyChange(new(keyspace.Name, key), value, ttl),

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Core.Unique;
 
 namespace GrainDb.Client;
@@ -186,6 +187,8 @@ public sealed class TransactionRequest : IJsonOnDeserializing
         if (IsRepetition && IdempotencyKey is null)
             throw new InvalidOperationException($"{nameof(IsRepetition)} needs an {nameof(IdempotencyKey)}.");
         backend.RequireSameHost(_firstBackend ?? backend);
+        if (_writes.Count > 0)
+            RunningDelegate.Current?.RefuseWrite(backend);
 
         if (_writes.TrueForAll(static each => each.Rules.Length == 0))
             return await SendOnceAsync(backend, _checks, _writes.ConvertAll(each => each.Change), cancellationToken);

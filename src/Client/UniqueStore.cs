@@ -87,8 +87,11 @@ internal sealed class UniqueStore(IBackend backend, CancellationToken cancellati
             .ScanKeysAsync(KeyRange.Prefix(new(prefix.Bytes)), cancellationToken)
             .Select(key => prefix with { Bytes = key.Bytes });
 
-    public async Task<bool> TryCommitAsync(UniquePlan plan) =>
-        (await ToRequest(plan).SendAsync(backend, cancellationToken)).IsCommitted;
+    public async Task<bool> TryCommitAsync(UniquePlan plan)
+    {
+        RunningDelegate.Current = null; // a rule can verify itself at its first use, also in a transaction's delegate
+        return (await ToRequest(plan).SendAsync(backend, cancellationToken)).IsCommitted;
+    }
 
     public string? CodeOf(Exception exception) => (exception as GrainDbException)?.Code;
 

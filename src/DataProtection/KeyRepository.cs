@@ -23,18 +23,25 @@ internal sealed class KeyRepository(Func<GrainDbClient> connect, string keyspace
     private volatile Keyspace<Blob>? _opened;
     private volatile bool _wasFirstWriter;
 
-    // Task.Run leaves the caller's synchronization context or grain, which the caller blocks.
     public IReadOnlyCollection<XElement> GetAllElements() =>
-        Task.Run(ListAsync).GetAwaiter().GetResult().ConvertAll(row => XElement.Parse(row.Value.Text));
+        RunApart(ListAsync).ConvertAll(row => XElement.Parse(row.Value.Text));
 
     public void StoreElement(XElement element, string friendlyName)
     {
         var xml = Encoding.UTF8.GetBytes(element.ToString(SaveOptions.DisableFormatting));
 
         // The name need not be unique, so it cannot be the row's key.
-        Task.Run(async () => await (await OpenAsync()).TryAddAsync($"{Elements}{Guid.CreateVersion7()}", xml))
-            .GetAwaiter()
-            .GetResult();
+        RunApart(async () => await (await OpenAsync()).TryAddAsync($"{Elements}{Guid.CreateVersion7()}", xml));
+    }
+
+    /// <summary>
+    /// Leaves the caller's synchronization context or grain, which the caller blocks. It also leaves the caller's
+    /// execution context, because the client refuses these writes inside the delegate of a transaction.
+    /// </summary>
+    private static T RunApart<T>(Func<Task<T>> work)
+    {
+        using var suppressed = ExecutionContext.SuppressFlow();
+        return Task.Run(work).GetAwaiter().GetResult();
     }
 
     /// <summary>

@@ -143,7 +143,7 @@ public abstract class LockTests(ClusterFixture fixture)
                 async txn =>
                 {
                     await WriteAsync(txn, "lost");
-                    await _keys.DeleteAsync("interactive", Ending);
+                    await Outside.RunAsync(() => _keys.DeleteAsync("interactive", Ending));
                 },
                 cancellationToken: Ending
             )

@@ -18,7 +18,7 @@ public sealed class CounterGrain(GrainDbClient db) : Grain, ICounterGrain
         {
             var read = await transaction.GetAsync(counters, key);
             stayed &= TaskScheduler.Current == scheduler;
-            await counters.TryAddAsync(key, 10);
+            await Outside.RunAsync(() => counters.TryAddAsync(key, 10));
             await transaction.PutAsync(counters, key, (read?.Value ?? 0) + 1);
         });
         return ((await counters.GetAsync(key))!.Value, stayed, RequestContext.Get("tenant"));

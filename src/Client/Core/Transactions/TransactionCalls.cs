@@ -25,6 +25,16 @@ internal sealed class TransactionCalls
     private bool _hasReturned;
     private bool _hasEnded;
 
+    /// <summary>Whether the delegate and its calls are over.</summary>
+    public bool HasEnded
+    {
+        get
+        {
+            lock (_gate)
+                return _hasEnded;
+        }
+    }
+
     /// <summary>Runs the delegate, and waits for its calls. The caller may commit unless this throws.</summary>
     public async Task<T> RunAsync<T>(Func<Task<T>> work, CancellationToken cancellationToken)
     {

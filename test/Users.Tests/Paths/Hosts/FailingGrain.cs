@@ -38,7 +38,7 @@ public sealed class FailingGrain(GrainDbClient db, ILocalSiloDetails silo) : Gra
                         foreach (var key in (Key[])[$"{prefix}a", BinaryKey(prefix)])
                         {
                             await txn.PutAsync(numbers, key, 1);
-                            await numbers.PutAsync(key, 2);
+                            await Outside.RunAsync(() => numbers.PutAsync(key, 2));
                         }
                     },
                     new() { RetryFor = TimeSpan.Zero }

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using GrainDb.Client;
 
 namespace GrainDb.Paths.Tests.Hosts;
@@ -85,7 +84,7 @@ public sealed class IsolationTests(Databases databases)
                 async txn =>
                 {
                     var count = await txn.ScanAsync(numbers, KeyRange.Prefix($"{_room}busy/")).CountAsync(Ending);
-                    await numbers.PutAsync($"{_room}busy/{count}", 0, null, Ending);
+                    await Outside.RunAsync(() => numbers.PutAsync($"{_room}busy/{count}", 0, null, Ending));
                     await txn.PutAsync(numbers, $"{_room}report", count, null, Ending);
                 },
                 new() { Isolation = level, RetryFor = TimeSpan.Zero },

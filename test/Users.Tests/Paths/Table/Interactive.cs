@@ -24,7 +24,8 @@ public sealed record Interactive(Func<Calls, Task<string>> Work) : Operation, II
                         Attempt = ++attempt,
                         Put = (key, value) => txn.PutAsync(numbers, scope[key], value, cancellationToken: Ending),
                         PutBytes = (key, value, ttl) => txn.PutAsync(bytes, scope[key], value, ttl, Ending),
-                        PutOutside = (key, value) => numbers.PutAsync(scope[key], value, cancellationToken: Ending),
+                        PutOutside = (key, value) =>
+                            Outside.RunAsync(() => numbers.PutAsync(scope[key], value, cancellationToken: Ending)),
                         Delete = key => txn.DeleteAsync(numbers, scope[key], Ending),
                         Get = async key => (await txn.GetAsync(numbers, scope[key], Ending))?.Value,
                         Scan = async () =>

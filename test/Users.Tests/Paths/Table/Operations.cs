@@ -228,7 +228,7 @@ public sealed record Conflict(params string[] Keys) : Operation, IInClient, IOve
                 foreach (var key in Keys)
                 {
                     await txn.PutAsync(db.Keyspace(Keyspace), scope[key], "inside", cancellationToken: Ending);
-                    await new Put(key, "outside").RunAsync(db, scope);
+                    await Outside.RunAsync(() => new Put(key, "outside").RunAsync(db, scope));
                 }
 
                 return "";

@@ -81,7 +81,7 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
                 if (attempts++ > 0)
                     return;
                 await UntilExpiredAsync("ada", version);
-                await users.PutAsync("eve", Ada);
+                await Outside.RunAsync(() => users.PutAsync("eve", Ada));
             })
         );
 
@@ -207,7 +207,7 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
             {
                 await put("eve", Ada);
                 if (attempts++ == 0)
-                    await users.PutAsync("ada", Ada);
+                    await Outside.RunAsync(() => users.PutAsync("ada", Ada));
             })
         );
 
@@ -290,7 +290,7 @@ public sealed class UniqueValueTests(ClusterFixture fixture) : UniqueTest(fixtur
             {
                 await put("2", Ada with { Visits = 1 });
                 if (attempts++ == 0)
-                    await users.PutAsync("2", Bob);
+                    await Outside.RunAsync(() => users.PutAsync("2", Bob));
             })
         );
 
