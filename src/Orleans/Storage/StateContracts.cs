@@ -69,7 +69,8 @@ internal sealed class StateContracts : IContractResolver
     public static bool IsOfOrleans(Type type) =>
         type.Assembly.GetName().Name is { } name
         && name.StartsWith("Orleans.", StringComparison.Ordinal)
-        && type.Assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product.StartsWith("Microsoft") == true;
+        && type.Assembly.GetCustomAttribute<AssemblyProductAttribute>()
+            ?.Product.StartsWith("Microsoft", StringComparison.Ordinal) == true;
 
     private static IEnumerable<MemberInfo> MembersOf(Type type)
     {
