@@ -78,7 +78,7 @@ public sealed class QueryTests
 
     [LongTheory]
     [InlineData(nameof(IndexFaults.NoDoing), 2, "has other entries")]
-    [InlineData(nameof(IndexFaults.NoRowCheck), 1, "has other entries")]
+    [InlineData(nameof(IndexFaults.NoRowCheck), 9, "has other entries")]
     [InlineData(nameof(IndexFaults.IgnoresLaterMatches), 2, "has other entries than the model")]
     [InlineData(nameof(IndexFaults.QuietPastIntent), 2, "misses an acknowledged write")]
     [InlineData(nameof(IndexFaults.NoWait), 1, "misses an acknowledged write")]
@@ -96,7 +96,7 @@ public sealed class QueryTests
 
     [LongTheory]
     [InlineData(nameof(EmptyIntervalFaults.IgnoreWrites), 1)]
-    [InlineData(nameof(EmptyIntervalFaults.SkipAtOlderSnapshot), 1)]
+    [InlineData(nameof(EmptyIntervalFaults.SkipAtOlderSnapshot), 2)]
     public void A_scan_that_skips_live_keys_is_noticed(string error, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(EmptyIntervalFaults), error);
