@@ -23,16 +23,6 @@ internal sealed record ProblemDocument(
 /// <summary>All keyspaces.</summary>
 internal sealed record KeyspaceList(List<KeyspaceDocument> Keyspaces);
 
-/// <summary>A keyspace. A strong one has no conflict policy.</summary>
-internal sealed record KeyspaceDocument(
-    string Name,
-    string? Conflict,
-    bool System,
-    string? Retention = null,
-    long Generation = 0,
-    JsonElement? Regions = null
-);
-
 /// <summary>A page of a scan. It has no items if it is part of a <see cref="RowFrame"/>.</summary>
 internal sealed record ScanPage(List<RowDocument> Items, string? Cursor, string ReadTimestamp);
 

@@ -1,5 +1,3 @@
-using GrainDb.Client.Wire;
-
 namespace GrainDb.Client.Core.Backend;
 
 /// <summary>Keyspaces and their indexes. Settings and definitions have the JSON of the HTTP API.</summary>
