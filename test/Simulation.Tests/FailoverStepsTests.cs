@@ -1,6 +1,7 @@
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
@@ -69,6 +70,34 @@ public sealed class FailoverStepsTests
         Assert.All(keys.Ranges, range => Assert.Null(range.On(Home)));
         Assert.Empty(keys.FindMissing());
         Assert.Empty(cluster.World.Failures);
+    }
+
+    [Fact]
+    public void A_unique_rule_is_verified_again_without_the_old_home()
+    {
+        using var cluster = NewCluster(seed: 1);
+        var rule = new UniqueRegistration("email", "users/"u8.ToArray(), []) { IsEnforced = true };
+        Fill(cluster);
+        Verify();
+        cluster.Lose(Home, cluster.Kill);
+        cluster.Wait(MemberTable.DeclaredDeadAfter * 3);
+        Assert.Null(TrySwitch(cluster, Preview(cluster)));
+        Assert.False(IsVerified());
+
+        Verify();
+
+        Assert.Empty(cluster.World.Failures);
+        Assert.Empty(cluster.Catalog.Lost);
+        Assert.True(IsVerified());
+
+        bool IsVerified() => cluster.Catalog.FindActive(ControlKeys.Keyspace)!.Keyspace.UniqueRules![0].IsVerified;
+
+        void Verify() => cluster.Insist("the verification", Outside, async node =>
+            {
+                var (rules, timeout) = (node.Requests.UniqueRules, TimeSpan.FromSeconds(4));
+                var begun = await rules.RegisterAsync(ControlKeys.Keyspace, rule, default, timeout, default);
+                await rules.CompleteAsync(ControlKeys.Keyspace, rule.Name, begun.Ticket, default);
+            });
     }
 
     private static SimulatedCluster NewCluster(int seed) =>

@@ -38,7 +38,7 @@ internal sealed class UniqueBarrier(INodes nodes, RangeRouter router, HybridLogi
     )
     {
         await nodes.RefreshMembershipAsync(cancellationToken);
-        var clocks = await Task.WhenAll(FindPossibleLeaders(view).Select(node => TellAsync(node, budget)))
+        var clocks = await Task.WhenAll(FindPossibleLeaders(view, keyspace).Select(node => TellAsync(node, budget)))
             .WaitAsync(cancellationToken);
         var admitted = clocks.Append(clock.Now()).Max();
 
@@ -53,12 +53,20 @@ internal sealed class UniqueBarrier(INodes nodes, RangeRouter router, HybridLogi
     /// <summary>
     /// A node that the membership counts as dead returns only by a restart, and leads nothing before it has read the
     /// catalog. But in a database with several regions it may only be cut off, or start from a copy of the catalog on
-    /// its disk. There it must answer too, until it is lost and others have got its replicas.
+    /// its disk. There it must answer too if it votes for a range of the keyspace, until it is lost and others have
+    /// got its replicas. Any other node, such as the old home after a forced failover, leads only after it has read a
+    /// later catalog that makes it a voter.
     /// </summary>
-    private IEnumerable<string> FindPossibleLeaders(CatalogSnapshot view) =>
-        view
+    private IEnumerable<string> FindPossibleLeaders(CatalogSnapshot view, KeyspaceDescriptor keyspace)
+    {
+        var voters = view.FindKeyspace(keyspace.Name)!
+            .Ranges.SelectMany(range => range.Nodes)
+            .Except(view.Lost)
+            .ToHashSet(StringComparer.Ordinal);
+        return view
             .Members.Select(node => node.Name)
-            .Where(node => nodes.IsUp(node) || (view.Regions.Count > 1 && !view.Lost.Contains(node)));
+            .Where(node => nodes.IsUp(node) || (view.Regions.Count > 1 && voters.Contains(node)));
+    }
 
     /// <summary>Returns the node's newest timestamp, after it has read the catalog.</summary>
     private async Task<Timestamp> TellAsync(string node, TimeBudget budget)
