@@ -19,6 +19,8 @@ internal sealed class UniqueStore(IBackend backend, CancellationToken cancellati
     /// <summary>A key's keyspace as bytes, without the caller's rules, lease and level of reads.</summary>
     public Keyspace<Blob> KeyspaceOf(RawKey key) => new(backend, key.Keyspace, BlobFormat.Instance);
 
+    public IBackend Backend => backend;
+
     public UniqueRegistry Registry => backend.UniqueRules;
 
     public static KeyChange ToChange(RawKey reservation, RawValue owner) =>
@@ -81,11 +83,6 @@ internal sealed class UniqueStore(IBackend backend, CancellationToken cancellati
         };
         return [.. (await backend.Transactions.TransactAsync(plan, cancellationToken)).Reads.Select(ToRow)];
     }
-
-    public IAsyncEnumerable<RawKey> ScanKeysAsync(RawKey prefix) =>
-        KeyspaceOf(prefix)
-            .ScanKeysAsync(KeyRange.Prefix(new(prefix.Bytes)), cancellationToken)
-            .Select(key => prefix with { Bytes = key.Bytes });
 
     public async Task<bool> TryCommitAsync(UniquePlan plan)
     {

@@ -207,10 +207,13 @@ public sealed class UniqueStateTests(Hosts hosts)
         foreach (var (id, email) in ids.Zip([_email, _email, $"late{_email}"]))
             await old.WriteStateAsync("member", id, new GrainState<Member>(new() { Email = email }));
 
-        Assert.Equal(
-            "unique_rule_unverified",
-            (await Assert.ThrowsAsync<GrainDbStorageException>(() => SignUpAsync(_email))).Code
-        );
+        Assert.Equal("unique_rule_unverified", await RefusalAsync());
+
+        // A reservation of 0.7.0 shows that the rule is in use, but not that all states are copied.
+        using var db = new GrainDbClient(hosts.Connection);
+        var reservation = $"{way}/unique/values/moved/{new string('0', 64)}";
+        await db.Keyspace("orleans-state").PutAsync(reservation, "gone", null, Token);
+        Assert.Equal("unique_rule_unverified", await RefusalAsync());
         await CopyAsync(ids[0]);
         Assert.Empty(
             await services.GetRequiredKeyedService<IGrainStateQueries>("members").VerifyUniqueAsync("moved", Token)
@@ -222,6 +225,9 @@ public sealed class UniqueStateTests(Hosts hosts)
             ids[2],
             (await Assert.ThrowsAsync<DuplicateStateException>(() => SignUpAsync($"late{_email}"))).Owner
         );
+
+        async Task<string> RefusalAsync() =>
+            (await Assert.ThrowsAsync<GrainDbStorageException>(() => SignUpAsync(_email))).Code;
 
         Task SignUpAsync(string email) =>
             storage.WriteStateAsync("member", ids[3], new GrainState<Member>(new() { Email = email }));

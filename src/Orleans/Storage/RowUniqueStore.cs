@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Client;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Core.Unique;
 using GrainDb.Providers.Rows;
@@ -19,6 +20,8 @@ internal sealed class RowUniqueStore(RowTable table, CancellationToken cancellat
         && (RowKey.ReadPart(type), RowKey.ReadPart(key)) is ({ } typeBytes, { } keyBytes)
             ? new(new GrainType(typeBytes), new IdSpan(keyBytes))
             : default;
+
+    public IBackend Backend => table.Database.Backend;
 
     public UniqueRegistry Registry => table.Database.Backend.UniqueRules;
 
@@ -55,12 +58,6 @@ internal sealed class RowUniqueStore(RowTable table, CancellationToken cancellat
                 : null
         );
     }
-
-    public IAsyncEnumerable<RawKey> ScanKeysAsync(RawKey prefix) =>
-        table
-            .ScanAsync(prefix.Text, RowKey.EndOf(prefix.Text), cancellationToken)
-            .SelectMany(page => page.Rows)
-            .Select(row => prefix with { Bytes = Encoding.UTF8.GetBytes(row.Key) });
 
     public async Task<bool> TryCommitAsync(UniquePlan plan) =>
         await table.CommitAsync([.. ToWrites(plan)], cancellationToken) is not null;

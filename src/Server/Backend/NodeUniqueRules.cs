@@ -62,6 +62,6 @@ internal sealed class NodeUniqueRules(NodeAccess node) : IUniqueBackend
             cancellationToken
         );
         var view = UniqueRuleView.Of(name, status);
-        return new(view.State, view.Prefix, view.Inherited == true, view.VerifiedAt, view.Ticket);
+        return new(view.State, view.Prefix, view.Suffix, view.Inherited == true, view.VerifiedAt, view.Ticket);
     }
 }

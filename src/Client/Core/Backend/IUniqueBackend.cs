@@ -20,12 +20,14 @@ internal interface IUniqueBackend
 /// <summary>What the database says of a unique rule.</summary>
 /// <param name="State">One of the constants here.</param>
 /// <param name="Prefix">Null if it is not registered, is no UTF-8, or lies outside the API key's scopes.</param>
+/// <param name="Suffix">The end of its keys; null for none.</param>
 /// <param name="Inherited">Whether it had reservations before it was registered.</param>
 /// <param name="VerifiedAt">Snapshots from this one on have all its reservations; null unless it is verified.</param>
 /// <param name="Ticket">Of a verification that has begun; otherwise null.</param>
 internal sealed record RuleStatus(
     string State,
     string? Prefix = null,
+    string? Suffix = null,
     bool Inherited = false,
     string? VerifiedAt = null,
     string? Ticket = null

@@ -1,3 +1,4 @@
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Transactions;
 
 namespace GrainDb.Client.Core.Unique;
@@ -8,6 +9,9 @@ namespace GrainDb.Client.Core.Unique;
 /// </summary>
 internal interface IUniqueStore
 {
+    /// <summary>Its calls go through <see cref="CallAsync"/>.</summary>
+    IBackend Backend { get; }
+
     UniqueRegistry Registry { get; }
 
     /// <summary>The same store for work that outlasts the call.</summary>
@@ -21,8 +25,6 @@ internal interface IUniqueStore
 
     /// <summary>Reads 1 to 1 000 keys at their leaders. Returns a row for each, or null, in their order.</summary>
     Task<IReadOnlyList<RawRow?>> ReadAsync(IReadOnlyList<RawKey> keys);
-
-    IAsyncEnumerable<RawKey> ScanKeysAsync(RawKey prefix);
 
     /// <summary>Commits a plan without other writes. False if a check failed, so that nothing is written.</summary>
     Task<bool> TryCommitAsync(UniquePlan plan);

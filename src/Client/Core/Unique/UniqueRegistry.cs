@@ -9,7 +9,8 @@ namespace GrainDb.Client.Core.Unique;
 /// the rule is verified, so a new value and a lookup that finds nobody ask here.
 /// <list type="table">
 /// <item>Verified, or a node of 0.7.0 is left: the call goes on.</item>
-/// <item>Not registered, and no key has a value yet: the rule registers itself.</item>
+/// <item>Not registered, while states are copied from another storage: the call fails.</item>
+/// <item>Not registered, and without keys: the rule registers itself at the first write.</item>
 /// <item>
 /// Not registered, but with reservations: it is in use since 0.7.0. It verifies itself, and is not enforced, because
 /// clients of that release obey it without naming it.
@@ -25,6 +26,7 @@ internal sealed class UniqueRegistry(IUniqueBackend backend, TimeProvider time, 
     public const string Unverified = "unique_rule_unverified";
 
     private readonly ConcurrentDictionary<(string Keyspace, string Name), RuleStatus> _known = [];
+    private readonly ConcurrentDictionary<(string Keyspace, string Name), bool> _prepared = [];
     private readonly Dictionary<(string Keyspace, string Name), Task> _verifications = [];
 
     public IUniqueBackend Backend => backend;
@@ -51,13 +53,13 @@ internal sealed class UniqueRegistry(IUniqueBackend backend, TimeProvider time, 
     /// <summary>The name that a new reservation gives; null for none.</summary>
     public string? NameOf(UniqueRule rule) => Find(rule) is { IsRegistered: true } ? rule.RegisteredName : null;
 
-    /// <summary>Asks about those rules about which this client has never asked.</summary>
+    /// <summary>Prepares those rules under which this client has never written.</summary>
     public async ValueTask LearnAsync(IUniqueStore store, IEnumerable<UniqueRule> rules)
     {
         foreach (var rule in rules)
         {
-            if (Find(rule) is null)
-                await FetchAsync(store, rule);
+            if (!_prepared.ContainsKey(IdOf(rule)))
+                await PrepareAsync(store, rule);
         }
     }
 
@@ -77,10 +79,10 @@ internal sealed class UniqueRegistry(IUniqueBackend backend, TimeProvider time, 
             }
             catch (Exception refusal) when (store.CodeOf(refusal) is Required or Unverified && rules.Any())
             {
-                // A leader can learn of a verification's end a moment after this client.
+                // A leader can learn of a registration, or of a verification's end, a moment after this client.
                 var isLeaderBehind = store.CodeOf(refusal) == Unverified;
                 foreach (var rule in rules.Distinct())
-                    isLeaderBehind &= (await FetchAsync(store, rule)).State == RuleStatus.Verified;
+                    isLeaderBehind &= await PrepareAsync(store, rule) is RuleStatus.Verified or RuleStatus.Unverified;
                 if (!(isFirst || isLeaderBehind) || !await rounds.TryWaitAsync())
                     throw;
             }
@@ -117,9 +119,10 @@ internal sealed class UniqueRegistry(IUniqueBackend backend, TimeProvider time, 
     /// <summary>Refuses a rule that does not fit its registration.</summary>
     public static void Check(UniqueRule rule, RuleStatus status)
     {
-        if (status.Prefix is { } prefix && prefix != rule.Prefix.Text)
+        if (status.Prefix is { } prefix && (prefix, status.Suffix ?? "") != (rule.Prefix.Text, rule.Suffix))
             throw new InvalidOperationException(
-                $"The unique rule '{rule.Name}' binds keys under {rule.Prefix}, but is registered for '{prefix}'. "
+                $"The unique rule '{rule.Name}' binds the keys '{rule.Prefix.Text}*{rule.Suffix}', but keyspace "
+                    + $"'{rule.Prefix.Keyspace}' has registered it for '{prefix}*{status.Suffix}'. "
                     + "Another rule has or had the same name. Give each rule of a keyspace its own."
             );
         if (status is { IsRegistered: true, Inherited: false })
@@ -137,21 +140,56 @@ internal sealed class UniqueRegistry(IUniqueBackend backend, TimeProvider time, 
 
     public Task<RuleStatus> FetchAsync(IUniqueStore store, UniqueRule rule) => AskAsync(store, rule, backend.GetAsync);
 
+    private static ValueTask<bool> HasKeysAsync(IUniqueStore store, UniqueRule rule) =>
+        UniqueVerification.ScanKeysAsync(store, rule.Prefix).AnyAsync(rule.Covers);
+
+    /// <summary>
+    /// Asks about a rule before a write, and registers it if it has no keys. That cannot wait for the first value: a
+    /// key whose field is null reserves nothing, and would later pass for one that was written without the rule.
+    /// </summary>
+    /// <returns>The rule's state.</returns>
+    private async Task<string> PrepareAsync(IUniqueStore store, UniqueRule rule)
+    {
+        var status = await FetchAsync(store, rule);
+        try
+        {
+            if (
+                status.State == RuleStatus.Unregistered
+                && !rule.AwaitsCopies
+                && !await HasKeysAsync(store, rule)
+                && !await UniqueVerification.IsInUseAsync(store, rule)
+            )
+            {
+                rule.RefuseNamedEnum();
+                await VerifyAsync(store, rule, enforces: true);
+            }
+        }
+        catch (Exception refusal) when (store.CodeOf(refusal) == Failure.Forbidden)
+        {
+            // An API key with narrow scopes can still make the writes that reserve nothing.
+        }
+
+        _prepared[IdOf(rule)] = true;
+        return Find(rule)!.State;
+    }
+
     /// <summary>Takes the steps of the table at the head, until the call may go on.</summary>
     private async Task<RuleStatus> SettleAsync(IUniqueStore store, UniqueRule rule, bool isForWrite)
     {
         var status = await FetchAsync(store, rule);
+        if (status.State == RuleStatus.Unregistered && rule.AwaitsCopies)
+            throw NotVerified(store, rule, Advice.CopyFirst);
         var isNew = status.State == RuleStatus.Unregistered && !await UniqueVerification.IsInUseAsync(store, rule);
         if (isNew)
         {
             rule.RefuseNamedEnum();
-            var hasKeys = rule.AwaitsCopies || await store.ScanKeysAsync(rule.Prefix).AnyAsync(rule.Covers);
+            var hasKeys = await HasKeysAsync(store, rule);
             if (!hasKeys && !isForWrite)
                 return status;
 
             // Another client may just have registered the rule, and stored the first key.
             if (hasKeys && (status = await FetchAsync(store, rule)).State == RuleStatus.Unregistered)
-                throw NotVerified(store, rule, rule.AwaitsCopies ? Advice.CopyFirst : Advice.VerifyFirst);
+                throw NotVerified(store, rule, Advice.VerifyFirst);
         }
 
         if (status.State is RuleStatus.Unregistered or RuleStatus.Unverified)

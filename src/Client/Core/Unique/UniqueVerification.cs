@@ -16,6 +16,8 @@ namespace GrainDb.Client.Core.Unique;
 /// </summary>
 internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
 {
+    private const int PageKeys = 1000;
+
     private static readonly int BatchKeys = UniquePlan.KeysPerRequest(rules: 1);
 
     /// <returns>Each key whose value another key owns, with that key.</returns>
@@ -23,7 +25,7 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
     {
         UniqueRegistry.Check(rule, await store.Registry.FetchAsync(store, rule));
         var status = await RegisterAsync(enforces: true, await IsInUseAsync(store, rule));
-        await foreach (var keys in store.ScanKeysAsync(rule.Reservations).Where(rule.IsReservation).Chunk(BatchKeys))
+        await foreach (var keys in ScanKeysAsync(store, rule.Reservations).Where(rule.IsReservation).Chunk(BatchKeys))
             await CommitAsync(keys, DeleteDeadAsync);
         return await ReserveAllAsync(status, isLenient: false);
     }
@@ -46,8 +48,28 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
     /// </summary>
     public static Task<bool> IsInUseAsync(IUniqueStore store, UniqueRule rule) =>
         UniquePlan.InScopeAsync(store, [rule], () =>
-            store.ScanKeysAsync(rule.Reservations).AnyAsync(rule.IsReservation).AsTask()
+            ScanKeysAsync(store, rule.Reservations).AnyAsync(rule.IsReservation).AsTask()
         );
+
+    /// <summary>
+    /// Lists the keys of a prefix. Each page reads the present, because a large prefix can take longer than the
+    /// keyspace keeps a snapshot. A key that appears behind the scan was written with the rule, or it is not enforced.
+    /// </summary>
+    public static async IAsyncEnumerable<RawKey> ScanKeysAsync(IUniqueStore store, RawKey prefix)
+    {
+        var view = new ReadView(prefix.Keyspace, KeepsBytes: true, ReadLevel.Linearizable, Session: null);
+        var request = new PageRequest(KeyRange.Prefix(new(prefix.Bytes)), PageKeys) { KeysOnly = true };
+        do
+        {
+            var page = await store.CallAsync(token => store.Backend.Keys.ScanAsync(view, request, token));
+            foreach (var row in page.Rows)
+                yield return prefix with
+                {
+                    Bytes = row.Key.Bytes,
+                };
+            request = request.After(page) with { LeavesSnapshot = true };
+        } while (request.Cursor is not null);
+    }
 
     private async Task<RuleStatus> RegisterAsync(bool enforces, bool isInUse)
     {
@@ -67,7 +89,7 @@ internal sealed class UniqueVerification(IUniqueStore store, UniqueRule rule)
     private async Task<List<(RawKey, RawKey)>> ReserveAllAsync(RuleStatus status, bool isLenient)
     {
         List<(RawKey, RawKey)> duplicates = [];
-        await foreach (var keys in store.ScanKeysAsync(rule.Prefix).Where(rule.Covers).Chunk(BatchKeys))
+        await foreach (var keys in ScanKeysAsync(store, rule.Prefix).Where(rule.Covers).Chunk(BatchKeys))
             duplicates.AddRange(await CommitAsync(keys, (plan, some) => ReserveAsync(plan, some, status, isLenient)));
         if (status.Ticket is { } ticket)
             await store.Registry.AskAsync(store, rule, (keyspace, name, token) =>

@@ -87,6 +87,7 @@ public sealed class UniqueRegistrationTests(ClusterFixture fixture) : UniqueTest
     public async Task Puts_that_reserve_nothing_obey_the_rule_too(Way way)
     {
         var (users, nobody) = (Open(way), new User(Email: null));
+        await Unbound.PutAsync("0", nobody);
         await users.PutAsync("0", nobody); // so this client takes the rule for unregistered
         await Open(way == Way.Client ? Way.TestCluster : Way.Client).VerifyAsync("email");
 
@@ -95,6 +96,73 @@ public sealed class UniqueRegistrationTests(ClusterFixture fixture) : UniqueTest
         await users.PutManyAsync(("3", nobody));
 
         Assert.Equal("0: 1: 2: 3:", await ListAsync());
+    }
+
+    [Theory]
+    [InlineData(Way.Client, "put")]
+    [InlineData(Way.Client, "transaction")]
+    [InlineData(Way.TestCluster, "put")]
+    [InlineData(Way.TestCluster, "request")]
+    public async Task A_first_user_without_an_address_puts_the_rule_in_force_too(Way way, string firstWrite)
+    {
+        var (users, nobody) = (Open(way), new User(Email: null));
+        Assert.Null(await users.FindAsync("email", Ada.Email));
+        await (
+            firstWrite switch
+            {
+                "put" => users.PutAsync("ada", nobody),
+                "transaction" => users.TransactAsync(put => put("ada", nobody)),
+                _ => users.PutManyAsync(("ada", nobody)),
+            }
+        );
+
+        await users.PutAsync("ada", Ada);
+
+        await RefusalAsync(Required, () => Unbound.PutAsync("eve", Ada));
+    }
+
+    [Fact]
+    public async Task A_verification_does_not_need_a_snapshot_to_outlast_it()
+    {
+        using var handler = new WatchedHandler();
+        using var db = Connect(handler);
+        handler.Around = (request, send) =>
+            request.RequestUri!.Query is var query
+            && query.Contains("cursor=", StringComparison.Ordinal)
+            && !query.Contains("snapshot=false", StringComparison.Ordinal)
+                ? RefuseAsync(HttpStatusCode.Gone, "snapshot_too_old")
+                : send();
+        var nobody = Enumerable.Range(0, 5001).Select(number => ($"{number}", new User(Email: null)));
+        await Unbound.PutManyAsync([.. nobody, ("ada", Ada), ("twin", Ada)]);
+
+        Assert.Equal(["twin=ada"], await new Users(db, Test).WithEmail().VerifyAsync("email"));
+    }
+
+    [Theory, MemberData(nameof(Ways))]
+    public async Task A_rule_does_not_trust_the_verification_of_keys_with_another_end(Way way)
+    {
+        var begun = await SendAsync(HttpMethod.Put, RulePath, $$"""{"prefix":"{{Unbound.Prefix}}","suffix":"/x"}""");
+        var ticket = JsonElement.Parse(begun.Body).GetProperty("ticket");
+        await SendAsync(HttpMethod.Post, $"{RulePath}/verified", $$"""{"ticket":"{{ticket}}"}""");
+        await Unbound.PutAsync("ada", Ada);
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Open(way).PutAsync("eve", Ada));
+    }
+
+    [Fact]
+    public async Task A_user_is_saved_although_its_leader_learns_of_the_registration_late()
+    {
+        using var handler = new WatchedHandler();
+        using var db = Connect(handler);
+        await Unbound.PutAsync("ada", Ada);
+        await SendAsync(HttpMethod.Put, RulePath, $$"""{"prefix":"{{Unbound.Prefix}}","enforced":false}""");
+        var puts = 0;
+        handler.Around = (request, send) =>
+            request.Method == HttpMethod.Put && ++puts <= 2 ? RefuseAsync(HttpStatusCode.Conflict, Unverified) : send();
+
+        await new Users(db, Test).WithEmail().PutAsync("ada", Ada with { Visits = 1 });
+
+        Assert.Equal(1, (await GetAsync("ada"))?.Value.Visits);
     }
 
     [Theory, MemberData(nameof(Ways))]
@@ -187,21 +255,10 @@ public sealed class UniqueRegistrationTests(ClusterFixture fixture) : UniqueTest
     public async Task Beside_a_node_of_0_7_0_no_put_names_the_rule_and_nothing_fails()
     {
         using var handler = new WatchedHandler();
-        using var db = new GrainDbClient(
-            new Transport(ClusterFixture.OptionsFor(Fixture.Cluster), handler, TimeProvider.System)
-        );
+        using var db = Connect(handler);
         handler.Around = (request, send) =>
             request.RequestUri!.AbsolutePath.Contains("/unique-rules/", StringComparison.Ordinal)
-                ? Task.FromResult(
-                    new HttpResponseMessage(HttpStatusCode.NotFound)
-                    {
-                        Content = new StringContent(
-                            """{"code":"route_not_found","outcome":"notApplied"}""",
-                            Encoding.UTF8,
-                            "application/problem+json"
-                        ),
-                    }
-                )
+                ? RefuseAsync(HttpStatusCode.NotFound, "route_not_found")
                 : send();
         var users = new Users(db, Test).WithEmail();
         await Unbound.PutAsync("ada", Ada);
@@ -294,6 +351,18 @@ public sealed class UniqueRegistrationTests(ClusterFixture fixture) : UniqueTest
         return refusal;
     }
 
+    private static Task<HttpResponseMessage> RefuseAsync(HttpStatusCode status, string code) =>
+        Task.FromResult(
+            new HttpResponseMessage(status)
+            {
+                Content = new StringContent(
+                    $$"""{"code":"{{code}}","outcome":"notApplied"}""",
+                    Encoding.UTF8,
+                    "application/problem+json"
+                ),
+            }
+        );
+
     private static string Json(string email) => $$"""{"email":"{{email}}"}""";
 
     private static string Put(string key, string json, string? rule, string member = "json") =>
@@ -301,6 +370,9 @@ public sealed class UniqueRegistrationTests(ClusterFixture fixture) : UniqueTest
             {"put":{"keyspace":"{{{Users.Keyspace}}}","key":"{{{key}}}",
                     "{{{member}}}":{{{json}}},"unique":{{{JsonSerializer.Serialize(rule)}}}}}
             """;
+
+    private GrainDbClient Connect(WatchedHandler handler) =>
+        new(new Transport(ClusterFixture.OptionsFor(Fixture.Cluster), handler, TimeProvider.System));
 
     private string KeyOf(string id) => Unbound.Prefix + id;
 
