@@ -19,6 +19,13 @@ internal sealed class EntryFields(Field[] fields)
             )
         );
 
+    /// <summary>
+    /// Whether they read a document as they would without <see cref="Dialect.FollowsRefs"/>, although they have it.
+    /// Without a reference, only a count shows that the serializer's own members are hidden.
+    /// </summary>
+    public bool FollowsRefsInVain(Document document) =>
+        fields[0].FollowsRefs && !document.HasRefs && Array.TrueForAll(fields, each => each.Reading != Reading.Count);
+
     /// <summary>Each once, and in their order.</summary>
     public byte[][] EntriesOf(ReadOnlySpan<byte> key, Document document) =>
         fields is [{ Path.HasStar: true } list] ? EntriesOfElements(list, key, document) : [EntryOf(key, document)];

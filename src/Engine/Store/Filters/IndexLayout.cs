@@ -121,12 +121,7 @@ internal sealed class IndexLayout(IndexDefinition definition)
         var entries = Variants[0].EntriesOf(key, document);
         foreach (var variant in isWide ? Further : [])
         {
-            // Without a reference, only a count shows that the serializer's own members are hidden.
-            if (
-                variant.Fields[0].FollowsRefs
-                && !document.HasRefs
-                && Array.TrueForAll(Fields, each => each.Reading != Reading.Count)
-            )
+            if (variant.FollowsRefsInVain(document))
                 continue;
             var more = variant.EntriesOf(key, document);
             if (!more.SequenceEqual(entries, ByteOrder.Instance))

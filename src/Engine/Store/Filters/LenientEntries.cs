@@ -53,7 +53,7 @@ internal static class LenientEntries
         {
             if (!isPlain)
                 Add(variant.EntriesOf(key, document).Select(entry => WithMark(entry, FirstMark)));
-            if (!variant.Dialect.HasFlag(Dialect.Typed) || (variant.Fields[0].FollowsRefs && !document.HasRefs))
+            if (!variant.Dialect.HasFlag(Dialect.Typed) || variant.FollowsRefsInVain(document))
                 continue;
             if (variant.Fields is [{ Path.HasStar: true }])
                 Add(OfElements(variant, key, document));
