@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -27,11 +28,13 @@ internal static class MemberTypes
             return ReadsAlike("\"01:02:03.5000000\"", "\"01:02:03.5\"") ? "clock" : null;
         if (sample.GetValueKind() == JsonValueKind.String && Guid.TryParseExact((string?)sample, "D", out _))
             return ReadsAlike(SomeGuid, SomeGuid.ToUpperInvariant()) ? "guid" : null;
-
-        // The database takes these names for numbers.
-        if (type.IsEnum && Array.Exists(Enum.GetNames(type), name => name is "NaN" or "Infinity"))
+        if (type.IsEnum && HasNumbersAsNames(shape))
             return null;
         if ((sample.GetValueKind() != JsonValueKind.Number && !IsNumeric(type)) || !ReadsAlike("1", "\"1\""))
+            return null;
+
+        // The converter of another culture takes the point for a separator of thousands.
+        if (shape.TryRead("\"1.5\"") is not null && !ReadsAlike("1.5", "\"1.5\""))
             return null;
         return !type.IsEnum && ReadsAlike("1", "\" 1\"") ? "looseNumber" : "number";
 
@@ -47,6 +50,17 @@ internal static class MemberTypes
             "-0.1e1000" => "\"-Infinity\"",
             _ => json,
         };
+
+    /// <summary>Whether the database would take a name of an enum, such as <c>"1.0"</c>, for a number.</summary>
+    private static bool HasNumbersAsNames(ValueShape shape) =>
+        Enum.GetNames(shape.Plain)
+            .SelectMany(name =>
+                ValueShape.Try(() => shape.Write(Enum.Parse(shape.Plain, name))) is { } written
+                && written.GetValueKind() == JsonValueKind.String
+                    ? [name, written.ToString()]
+                    : (string[])[name]
+            )
+            .Any(text => double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out _));
 
     /// <summary>The key of a dictionary is always a text, and no trial can read it alone.</summary>
     private static string? OfKey(Type type)
