@@ -1,6 +1,11 @@
+using System.Globalization;
 using System.Linq.Expressions;
 using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using GrainDb.Client;
+using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Queries;
 
 namespace GrainDb.Providers.Tests.Queries;
 
@@ -197,6 +202,67 @@ public sealed class SpellingTests(Hosts hosts)
     }
 
     [Fact]
+    public async Task The_name_of_an_enum_stays_a_name_if_it_looks_like_a_number()
+    {
+        await using var shelf = new Shelf<Offer>(hosts, Form.Reflected);
+        await shelf.PutAsync(Enum.GetValues<Grade>().Select(grade => new Offer { Grade = grade }));
+
+        await shelf.CheckAsync(o => o.Grade >= Grade.Good);
+        await shelf.CheckOrderAsync(o => o.Grade);
+        await shelf.CheckGroupsAsync(o => o.Grade, o => o.Cost);
+    }
+
+    [Fact]
+    public async Task A_sum_refuses_a_text_that_a_converter_reads_as_another_number()
+    {
+        await using var shelf = new Shelf<Offer>(hosts, Form.Reflected);
+        await shelf.PutJsonAsync("""{"cost":"1,5"}""");
+
+        Assert.Equal(1.5m, shelf.Values[0].Cost);
+        await Assert.ThrowsAsync<NotSupportedException>(() => shelf.SumAsync(o => o.Cost));
+    }
+
+    [Fact]
+    public async Task A_number_in_a_string_is_found_behind_a_count_that_hides_the_members_of_newtonsoft()
+    {
+        await using var shelf = new Shelf<Item>(hosts, Form.Newtonsoft);
+        await shelf.PutJsonAsync($$"""{"Seats":{"$id":"2","{{Capitals}}":1},"Price":"120"}""");
+        await shelf.IndexAsync(i => i.Seats.Count, i => i.Price);
+
+        Assert.Single(shelf.Values[0].Seats);
+        Assert.True(await shelf.CheckAsync(i => i.Seats.Count == 1 && i.Price > 100));
+    }
+
+    /// <summary>As when two versions of a program run side by side, and one has the client of 0.7.0.</summary>
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task A_later_page_sorts_long_texts_as_the_first_did(bool isFirstTyped)
+    {
+        using var client = new GrainDbClient(hosts.Connection);
+        var (items, prefix) = (client.Keyspace<Item>("default"), NewName());
+        foreach (var (key, last) in ((string, char)[])[("1", 'b'), ("2", 'a')])
+            await items.PutAsync(prefix + key, new() { Code = new string('x', 200) + last }, cancellationToken: Token);
+
+        var first = await ReadAsync(isFirstTyped, cursor: null);
+        var second = await ReadAsync(!isFirstTyped, first.Cursor);
+
+        Assert.NotEqual(Assert.Single(first.Items).Key.ToString(), Assert.Single(second.Items).Key.ToString());
+
+        Task<FoundPage<StoredRow>> ReadAsync(bool typed, string? cursor)
+        {
+            var query = new
+            {
+                prefix,
+                orderBy = new { path = "$.code" },
+                limit = 1,
+                typed,
+                cursor,
+            };
+            var body = JsonSerializer.SerializeToUtf8Bytes(query);
+            return items.Backend.Keys.QueryAsync(items.View, body, prefix, Token);
+        }
+    }
+
+    [Fact]
     public async Task Infinity_and_nan_have_the_order_of_csharp_and_a_flag_can_be_a_string()
     {
         float[] weights = [1, float.PositiveInfinity, float.NaN, float.NegativeInfinity, -5];
@@ -280,6 +346,43 @@ public sealed class SpellingTests(Hosts hosts)
 
         Assert.Contains("Any(pair => pair.Key == time", refusal.Message, StringComparison.Ordinal);
         await shelf.CheckAsync(i => i.Hours.Any(pair => pair.Key == day && pair.Value > 0));
+    }
+
+    [JsonConverter(typeof(JsonStringEnumConverter<Grade>))]
+    public enum Grade
+    {
+        [JsonStringEnumMemberName("3.0")]
+        Fair,
+
+        [JsonStringEnumMemberName("2.0")]
+        Good,
+
+        [JsonStringEnumMemberName("1.0")]
+        Best,
+    }
+
+    public sealed record Offer
+    {
+        public Grade Grade { get; init; }
+
+        [JsonConverter(typeof(GermanNumbers))]
+        public decimal Cost { get; init; }
+    }
+
+    /// <summary>Writes numbers, and also reads the cells of a German spreadsheet.</summary>
+    public sealed class GermanNumbers : JsonConverter<decimal>
+    {
+        private static readonly NumberFormatInfo German = new()
+        {
+            NumberDecimalSeparator = ",",
+            NumberGroupSeparator = ".",
+        };
+
+        public override decimal Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            reader.TokenType == JsonTokenType.String ? decimal.Parse(reader.GetString()!, German) : reader.GetDecimal();
+
+        public override void Write(Utf8JsonWriter writer, decimal value, JsonSerializerOptions options) =>
+            writer.WriteNumberValue(value);
     }
 
     public sealed record Item

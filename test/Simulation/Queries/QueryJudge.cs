@@ -115,7 +115,7 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
             );
         if (query.OrderBy is null)
             return [.. rows];
-        return [.. QueryModel.Sort(JsonElement.Parse(query.OrderBy), rows, DocumentOf, query.IsTyped)];
+        return [.. QueryModel.Sort(JsonElement.Parse(query.OrderBy), rows, DocumentOf, isLenient)];
     }
 
     private void JudgeGroups(AnsweredQuery answer, List<ScanItem> rows, string name)

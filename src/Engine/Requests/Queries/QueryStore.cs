@@ -59,13 +59,17 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
                 : await RefreshAsync(budget, cancellationToken);
 
         // A later page reads as the first did, because its position and its index's snapshot mean nothing otherwise.
-        var mayBeLenient = request.From is null ? context.MayBeLenient : request.From.LenientMarks is not null;
-        var query = ParsedQuery.Of(request, isLenient: request.IsTyped && mayBeLenient);
+        var isLenient = request.From is { } from
+            ? from.LenientMarks is not null
+            : request.IsTyped && context.MayBeLenient;
+        var query = ParsedQuery.Of(request, isLenient);
         var map = RequireKeyspace(view, request.Keyspace);
         if (query.Where.Constant == false)
             return await AnswerEmptyAsync(request, budget, cancellationToken);
         var result = await ReadPageAsync(query, map, budget, cancellationToken);
-        if (request.IsTyped && result.MayHaveCutTexts)
+
+        // All pages of a list must order a tie alike, and a node of 0.7.0 can answer any page that is not lenient.
+        if (result is { LenientMarks: not null, MayHaveCutTexts: true })
             result = await SortLongTiesAsync(query, result, map, budget, cancellationToken);
         return result with
         {
@@ -128,8 +132,7 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
         var withValues = query.Request with { KeysOnly = false };
         if (query.Request.KeysOnly)
             page = await ReadPageAsync(query with { Request = withValues }, map, budget, cancellationToken);
-        var answered = ParsedQuery.Of(withValues, isLenient: page.LenientMarks is not null);
-        var rows = await new LongTies(answered, ReadFromAsync).SortAsync(page);
+        var rows = await new LongTies(query, ReadFromAsync).SortAsync(page);
         return page with
         {
             Page = page.Page with { Items = query.Request.KeysOnly ? rows.ConvertAll(RowSieve.WithoutValue) : rows },
@@ -137,9 +140,9 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
 
         Task<QueryResult> ReadFromAsync(QueryPosition from, int limit) =>
             ReadPageAsync(
-                answered with
+                query with
                 {
-                    Request = answered.Request with { From = from, Limit = limit },
+                    Request = withValues with { From = from, Limit = limit },
                 },
                 map,
                 budget,
