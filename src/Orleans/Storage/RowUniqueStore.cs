@@ -1,4 +1,3 @@
-using System.Text;
 using GrainDb.Client;
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Transactions;
