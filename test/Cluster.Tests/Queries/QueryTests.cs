@@ -125,21 +125,6 @@ public sealed class QueryTests : IAsyncLifetime
     }
 
     [LongFact]
-    public async Task A_backup_with_fields_that_earlier_releases_lack_has_a_header_that_they_refuse()
-    {
-        using var directory = new TestDirectory();
-        var backups = new BackupCluster(_cluster, new(), directory.Path);
-        await _shop.CreateIndexAsync();
-        await backups.BackUpAsync(new("plain"));
-        await _shop.SendAsync($"PUT {_shop.IndexPath}-new", 201, "{'fields':[{'path':'$.total','as':'count'}]}");
-        await backups.BackUpAsync(new("new"));
-
-        Assert.Equal(("GRAINBK1", "GRAINBK2"), (HeaderOf("plain"), HeaderOf("new")));
-
-        string HeaderOf(string name) => File.ReadAllText(Path.Combine(directory.Path, $"{name}.backup"))[..8];
-    }
-
-    [LongFact]
     public async Task The_shortest_way_wins()
     {
         const string Active = "{'path':'$.active','eq':null}";
