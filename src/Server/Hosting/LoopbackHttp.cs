@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Server.Hosting;
 
@@ -31,6 +32,9 @@ internal sealed class LoopbackHttp : IHostedLifecycleService, IAsyncDisposable, 
         // Otherwise a web page could reach the API through a name of its own that resolves to 127.0.0.1.
         builder.Services.AddHostFiltering(filter => filter.AllowedHosts = ["localhost", "127.0.0.1"]);
         NodeApi.Add(builder.Services, node);
+        builder.Services.AddSingleton<ILoggerFactory>(_ => new LogWithoutUrls(
+            node.GetRequiredService<ILoggerFactory>()
+        ));
         _application = builder.Build();
         NodeApi.Map(_application); // first, because it takes the URL out of the span of every request
         _application.UseHostFiltering();
