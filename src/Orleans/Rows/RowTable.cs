@@ -284,7 +284,7 @@ internal sealed class RowTable
     private async Task RaiseRetentionAsync(TimeSpan? retention)
     {
         var catalog = Database.Backend.Catalog;
-        var declaration = new KeyspaceDeclaration(Keyspace, KeyspaceKind.Strong, [], retention);
+        var declaration = new KeyspaceDeclaration(Keyspace, KeyspaceKind.Strong, [], retention) { IsOfProvider = true };
         try
         {
             var existing = await catalog.GetKeyspaceAsync(Keyspace, CancellationToken.None);
@@ -292,8 +292,7 @@ internal sealed class RowTable
         }
         catch (GrainDbException exception) when (exception.Failure.IsTemporary)
         {
-            // A silo must start on a full disk, and in a region that is cut off from the catalog. Its next start asks
-            // again.
+            // A silo must start in a region that is cut off from the catalog. Its next start asks again.
         }
         catch (GrainDbException exception)
         {

@@ -264,9 +264,10 @@ public abstract class KeyspaceTests(ClusterFixture fixture)
         await db.CreateKeyspaceWithRetentionAsync("contracts", month, Ending);
         Assert.Equal("30d", await RetentionAsync());
 
-        await db.Backend.Catalog.ChangeKeyspaceAsync("shorten", "contracts", [.. """{"retention":"5m"}"""u8], Ending);
+        // Ten minutes are the default only in the keyspaces of Orleans' providers.
+        await db.Backend.Catalog.ChangeKeyspaceAsync("shorten", "contracts", [.. """{"retention":"10m"}"""u8], Ending);
         await db.CreateKeyspaceWithRetentionAsync("contracts", month, Ending);
-        Assert.Equal("5m", await RetentionAsync());
+        Assert.Equal("10m", await RetentionAsync());
 
         async Task<string?> RetentionAsync() =>
             (await db.Backend.Catalog.GetKeyspaceAsync("contracts", Ending)).Retention;

@@ -453,6 +453,20 @@ public sealed class TransportTests : IDisposable
         Assert.Equal(("http_502", Outcome.Unknown), await FailAsync(PutAsync));
     }
 
+    [Fact]
+    public async Task A_program_starts_although_a_full_disk_keeps_it_from_raising_a_retention()
+    {
+        const string Existing = """{"name":"contracts","system":false,"retention":"1h","generation":2}""";
+        _script
+            .Then(() => Problem(HttpStatusCode.Conflict, "keyspace_exists", "notApplied", isRetryable: false))
+            .Then(() => new(HttpStatusCode.OK) { Content = new StringContent(Existing) })
+            .Always(Unavailable);
+
+        await _client.CreateKeyspaceWithRetentionAsync("contracts", TimeSpan.FromDays(30), Ending);
+
+        Assert.Contains("retention", _script.Seen[2].Body, StringComparison.Ordinal);
+    }
+
     private static HttpResponseMessage Break() => throw new HttpRequestException(HttpRequestError.ResponseEnded);
 
     private static HttpResponseMessage Store() => new(HttpStatusCode.Created) { Headers = { { "ETag", "\"v1\"" } } };

@@ -1,8 +1,9 @@
 using System.Text.Json;
+using GrainDb.Client.Core;
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Wire;
 
-namespace GrainDb.Client.Core;
+namespace GrainDb.Client;
 
 /// <summary>
 /// The keyspace that a program asks for at each start. If it exists with other settings, either the program's wish has
@@ -20,12 +21,8 @@ internal sealed record KeyspaceDeclaration(
     TimeSpan? Retention
 )
 {
-    /// <summary>The retentions that a keyspace gets if nobody names one, by their text in the API.</summary>
-    private static readonly Dictionary<string, TimeSpan> DefaultRetentions = new(StringComparer.Ordinal)
-    {
-        ["1h"] = TimeSpan.FromHours(1),
-        ["10m"] = TimeSpan.FromMinutes(10), // the keyspaces of Orleans' providers
-    };
+    /// <summary>Whether a provider of Orleans asks. Their keyspaces have a shorter retention by default.</summary>
+    public bool IsOfProvider { get; init; }
 
     public async Task EnsureAsync(ICatalogBackend catalog, CancellationToken cancellationToken)
     {
@@ -55,20 +52,28 @@ internal sealed record KeyspaceDeclaration(
         CancellationToken cancellationToken
     )
     {
-        if (Retention is not { } wanted || existing.Retention is not { } text)
-            return;
-        if (!DefaultRetentions.TryGetValue(text, out var present) || present >= wanted)
+        TimeSpan? present = existing.Retention switch
+        {
+            "1h" => TimeSpan.FromHours(1),
+            "10m" when IsOfProvider || existing.Generation == 1 => TimeSpan.FromMinutes(10),
+            _ => null,
+        };
+        if (Retention is not { } wanted || present is null || present >= wanted)
             return;
         try
         {
             var patch = KeyspaceRequest.Write(policy: null, regions: [], wanted);
             await catalog.ChangeKeyspaceAsync("set_retention", Name, patch, cancellationToken);
         }
+        catch (GrainDbException refusal) when (refusal.Failure.IsTemporary)
+        {
+            // A full disk refuses a longer retention, and the program must still start. Its next start asks again.
+        }
         catch (GrainDbException refusal) when (refusal.Code == Failure.Forbidden)
         {
             var detail =
-                $"The keyspace '{Name}' keeps old versions for {text}, and the program asks for {wanted}. "
-                + $"Its API key may not change that, so an operator must set the retention with "
+                $"The keyspace '{Name}' keeps old versions for {existing.Retention}, and the program asks for "
+                + $"{wanted}. Its API key may not change that, so an operator must set the retention with "
                 + $"PATCH /v1/keyspaces/{Name}.";
             throw new GrainDbException(refusal.Failure with { Detail = detail }, refusal);
         }
