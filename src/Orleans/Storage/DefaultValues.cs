@@ -30,7 +30,8 @@ internal sealed class DefaultValues(JsonSerializerSettings silo)
             ?? serializer.Converters.FirstOrDefault(each => each.CanConvert(type));
         if (converter is null || converter.GetType().Assembly == typeof(JsonConverter).Assembly)
             return;
-        member.Converter = new NullConverter(converter, mayReadNull: !StateContracts.IsOfOrleans(converter.GetType()));
+        var isOfUser = !StateContracts.IsOfOrleans(converter.GetType());
+        member.Converter = new NullConverter(converter, isOfUser, isOfUser && member.Converter is null ? type : null);
 
         // For such a class, Orleans' own serializer would hand the null to the converter.
         if (StateContracts.HasArguments(owner))

@@ -83,12 +83,7 @@ internal sealed partial class GrainDbGrainStorage(
         var outbox = Outbox.Take();
         try
         {
-            var write = states.Table.Put(
-                states.KeyOf(grainId, stateName),
-                states.Encode(grainState.State),
-                Expected(grainState)
-            );
-            var carried = await CheckAndCarryAsync(stateName, grainId, grainState.State, write, cancellationToken);
+            var (write, carried) = await PrepareAsync(stateName, grainId, grainState, cancellationToken);
             if (carried is not null)
                 write = write with { Value = carried };
             var version = await (
@@ -165,20 +160,21 @@ internal sealed partial class GrainDbGrainStorage(
     /// <summary>
     /// It looks at the state only before its first await, because a reentrant grain can then change it.
     /// </summary>
-    /// <returns>The value with the stored members that the class lacks; null if there are none.</returns>
-    private async ValueTask<Blob?> CheckAndCarryAsync<T>(
+    /// <returns>The write, and its value with the stored members that the class lacks if there are any.</returns>
+    private async ValueTask<(RowWrite Write, Blob? Carried)> PrepareAsync<T>(
         string stateName,
         GrainId grain,
-        T state,
-        RowWrite write,
+        IGrainState<T> grainState,
         CancellationToken cancellationToken
     )
     {
         try
         {
-            _participants.Require(state, write.Value!.Value);
-            _readBack.Sample(stateName, grain, state, write.Value.Value);
-            return await _kept.CarryAsync<T>(write, cancellationToken);
+            var value = states.Encode(grainState.State);
+            _participants.Require(grainState.State, value);
+            _readBack.Sample(stateName, grain, grainState.State, value);
+            var write = states.Table.Put(states.KeyOf(grain, stateName), value, Expected(grainState));
+            return (write, await _kept.CarryAsync<T>(write, cancellationToken));
         }
         catch (NotSupportedException cause)
         {

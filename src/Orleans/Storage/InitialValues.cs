@@ -1,3 +1,4 @@
+using System.Reflection;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 
@@ -35,6 +36,7 @@ internal static class InitialValues
             || contracts.ResolveContract(one.GetType()) is not JsonObjectContract own
         )
             return;
+        var fields = new Dictionary<object, FieldInfo>(ReferenceEqualityComparer.Instance);
         foreach (var member in own.Properties)
         {
             if (
@@ -44,7 +46,16 @@ internal static class InitialValues
             )
                 continue;
             var second = TryGet(() => values.GetValue(other));
-            if (ReferenceEquals(first, second) || (member.Writable && NeedsNewObject(member, first, contracts)))
+
+            // After `Sender = Receiver = new()`, a read would fill one object twice.
+            var isShared =
+                ReferenceEquals(first, second)
+                || (
+                    MemberAccess.FindField(member) is { } field
+                    && !fields.TryAdd(first, field)
+                    && fields[first] != field
+                );
+            if (isShared || (member.Writable && NeedsNewObject(member, first, contracts)))
                 member.ObjectCreationHandling = ObjectCreationHandling.Replace;
             else if (member.Writable && first.GetType() == second?.GetType())
                 Compare(first, second, contracts, seen, depth + 1);

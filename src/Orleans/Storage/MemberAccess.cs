@@ -48,6 +48,11 @@ internal sealed class MemberAccess(IValueProvider usual, Action<object, object?>
     /// <summary>The field that holds the member's value; null if the getter computes it.</summary>
     public static FieldInfo? FindField(JsonProperty member) => FindField(MemberOf(member), out _);
 
+    public static bool CanRestore(JsonProperty member) =>
+        FindField(member) is { } field
+            ? !field.IsDefined(typeof(NonSerializedAttribute))
+            : MemberOf(member) is PropertyInfo { CanWrite: true };
+
     /// <summary>Lets a read set a public member.</summary>
     public static void Restore(JsonProperty member, JsonObjectContract owner)
     {
@@ -102,21 +107,20 @@ internal sealed class MemberAccess(IValueProvider usual, Action<object, object?>
     /// </param>
     private static bool TryAddSetter(JsonProperty member, SetBy by, bool fillsInitial)
     {
+        if (!CanRestore(member))
+            return false;
         var own = MemberOf(member);
         var field = FindField(own, out var isCopy);
-        if (field?.IsDefined(typeof(NonSerializedAttribute)) == true)
-            return false;
         if (field is not null && !isCopy)
             member.ValueProvider = new MemberAccess(member.ValueProvider!, SetField, by);
         else if (own is PropertyInfo { CanWrite: true } property)
             SpareSetter(member, property.SetValue, by);
-        else if (field is not null)
+        else
         {
             member.ValueProvider = new MemberAccess(member.ValueProvider!, SetField, by);
             member.ObjectCreationHandling = ObjectCreationHandling.Replace; // else it would fill the getter's copy
         }
-        else
-            return false;
+
         member.Writable = true;
         return true;
 
@@ -125,13 +129,18 @@ internal sealed class MemberAccess(IValueProvider usual, Action<object, object?>
             var fits = value is null || (!isCopy && field!.FieldType.IsInstanceOfType(value));
             if (value is IEnumerable items && (fillsInitial || !fits))
             {
-                var initial = field!.GetValue(target) ?? (fits ? null : Activator.CreateInstance(field.FieldType));
-                value = MutableCollection.TryFill(initial, items) ? initial : value;
+                var initial = field!.GetValue(target) ?? (fits ? null : NewOrNull(field.FieldType));
+                if (MutableCollection.TryFill(initial, items))
+                    value = initial;
+                else if (!field.FieldType.IsInstanceOfType(value))
+                    return; // a copy of an immutable collection, which only its own stored member restores
             }
 
             field!.SetValue(target, value);
         }
     }
+
+    private static object? NewOrNull(Type type) => type.GetConstructor(Type.EmptyTypes)?.Invoke(parameters: null);
 
     /// <summary>
     /// Reads the getter's code, because a field's name proves nothing. States that Orleans' serializer has written have

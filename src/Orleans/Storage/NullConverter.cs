@@ -5,7 +5,10 @@ namespace GrainDb.Providers.Storage;
 /// <summary>Reads a null for a converter that cannot, such as Orleans' one for grain references.</summary>
 /// <param name="inner">The member's converter.</param>
 /// <param name="mayReadNull">A user's converter gets the first try, because it may write null for a value.</param>
-internal class NullConverter(JsonConverter inner, bool mayReadNull) : JsonConverter
+/// <param name="declared">
+/// The member's type, if a user's converter was found by that. A write chooses by the value's class instead.
+/// </param>
+internal class NullConverter(JsonConverter inner, bool mayReadNull, Type? declared = null) : JsonConverter
 {
     public override bool CanRead => inner.CanRead;
 
@@ -17,8 +20,18 @@ internal class NullConverter(JsonConverter inner, bool mayReadNull) : JsonConver
 
     public override bool CanConvert(Type objectType) => inner.CanConvert(objectType);
 
-    public override void WriteJson(JsonWriter writer, object? value, JsonSerializer serializer) =>
-        inner.WriteJson(writer, value, serializer);
+    public override void WriteJson(JsonWriter writer, object? value, JsonSerializer serializer)
+    {
+        var type = value?.GetType() ?? declared;
+        var chosen = declared is null
+            ? inner
+            : serializer.ContractResolver.ResolveContract(type!).Converter
+                ?? serializer.Converters.FirstOrDefault(each => each.CanConvert(type!));
+        if (chosen is { CanWrite: true })
+            chosen.WriteJson(writer, value, serializer);
+        else
+            serializer.Serialize(writer, value, declared);
+    }
 
     public override object? ReadJson(
         JsonReader reader,

@@ -87,8 +87,19 @@ internal sealed class SharedObjects
     public static ReadOnlyMemory<byte> Extract(JsonElement document, JsonElement part, int lastId) =>
         new SharedObjects(ArrangedFor.Carrying, lastId).WriteWhole(document, part, contract: null);
 
-    private static string? TextOf(JsonElement value, string name) =>
-        value.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String ? text.GetString() : null;
+    /// <summary>The serializer's own members come first. A later one of that name is the key of a dictionary.</summary>
+    private static string? TextOf(JsonElement value, string name)
+    {
+        foreach (var member in value.EnumerateObject())
+        {
+            if (JsonMarshal.GetRawUtf8PropertyName(member) is not [(byte)'$', ..])
+                break;
+            if (member.NameEquals(name) && member.Value.ValueKind == JsonValueKind.String)
+                return member.Value.GetString();
+        }
+
+        return null;
+    }
 
     private static IEnumerable<(JsonProperty Member, NewtonsoftContract? Contract, SetBy SetBy)> MembersOf(
         JsonElement value,
@@ -205,7 +216,10 @@ internal sealed class SharedObjects
             _text.Write(JsonMarshal.GetRawUtf8PropertyName(member));
             _text.Write("\":"u8);
             if (id is not null && member.NameEquals("$id"u8))
+            {
                 Encoding.UTF8.GetBytes($"\"{id}\"", _text);
+                id = null;
+            }
             else if (skipped == Skipped.WithParts)
                 Write(member.Value, contract, skipped);
             else if (_purpose == ArrangedFor.Storage && setBy == SetBy.OursOnly)

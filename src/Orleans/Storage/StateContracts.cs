@@ -138,7 +138,13 @@ internal sealed class StateContracts : IContractResolver
             if (contract is { DefaultCreator: null, OverrideCreator: null, CreatorParameters: [] } && !type.IsAbstract)
                 contract.DefaultCreator = () => RuntimeHelpers.GetUninitializedObject(type);
             foreach (var member in contract.Properties.Where(member => !member.Ignored))
-                MemberAccess.Restore(member, contract);
+            {
+                // For a constructor with parameters, Orleans' serializer also reads all members.
+                var isOurs = !member.Writable && !HasArguments(contract) && MemberAccess.CanRestore(member);
+                if (!isOurs || !UnreadableMembers.TryRefuse(member, _silo))
+                    MemberAccess.Restore(member, contract);
+            }
+
             SkipComputed(contract);
             foreach (var member in MembersOf(type))
                 AddIfMarked(contract, member);
