@@ -262,7 +262,9 @@ public sealed partial class UnknownMemberTests
 
     internal sealed record Poll(string Text, int Votes) : Line(Text);
 
+#pragma warning disable CA1852 // Only a subclass that is not sealed has a contract for subclasses of its own.
     internal record Heading(string Text) : Line(Text);
+#pragma warning restore CA1852
 
     internal sealed record Square(int Side);
 
