@@ -19,7 +19,8 @@ pages=(
 [ $# = 0 ] || pages=("$@")
 silo_pages=()
 for page in "${pages[@]}"; do
-    [[ $page != docs/@(keys|changing-classes|transactions|queries|unique-values|leases|changes).md ]] || silo_pages+=("$page")
+    [[ $page != docs/@(keys|changing-classes|transactions|queries|unique-values|leases|changes).md ]] ||
+        silo_pages+=("$page")
 done
 
 take_ports 3 # further regions get the next ports

@@ -90,6 +90,13 @@ public sealed class BackupFileTests : IDisposable
             ReplicationFactor = 5,
             CreatedAt = new(9),
         };
+        var unique = new UniqueRegistration("email", [3], [4])
+        {
+            IsEnforced = true,
+            IsInherited = true,
+            IsSuspended = true,
+            VerifiedAt = new(11),
+        };
         saved = saved with
         {
             HasDefaultReplicationFactor = true,
@@ -100,6 +107,7 @@ public sealed class BackupFileTests : IDisposable
             FirstSplitKeysDigest = "0f",
             DefaultIsolation = IsolationLevel.Serializable,
             Indexes = [new("i", [1], [2], """[{"path":"$.a","default":0}]""")],
+            UniqueRules = [unique],
         };
         HomeRule rule = new("us/", "us") { Survive = Survival.Region, Readers = ["ap"] };
         saved = saved with
@@ -154,6 +162,9 @@ public sealed class BackupFileTests : IDisposable
         );
         var (name, prefix, suffix, fields) = Assert.Single(read.Indexes!);
         Assert.Equal(("i", 1, 2, saved.Indexes![0].Fields), (name, prefix.Single(), suffix.Single(), fields));
+        var readUnique = Assert.Single(read.UniqueRules!);
+        Assert.Equal((3, 4), (readUnique.Prefix.Single(), readUnique.Suffix.Single()));
+        Assert.Equal(unique, readUnique with { Prefix = unique.Prefix, Suffix = unique.Suffix });
         Assert.Equal(
             saved,
             read with
@@ -161,6 +172,7 @@ public sealed class BackupFileTests : IDisposable
                 SplitKeys = saved.SplitKeys,
                 Regions = saved.Regions,
                 Indexes = saved.Indexes,
+                UniqueRules = saved.UniqueRules,
             }
         );
         var notSaved = typeof(KeyspaceDescriptor)
