@@ -37,9 +37,9 @@ public static class GrainDbHosting
         }
 
         builder.Eventing.Subscribe<BeforeStartEvent>(
-            (start, _) =>
+            (_, _) =>
             {
-                LastingServiceId.AddTo(start.Model, builder.Configuration);
+                LastingServiceId.AddTo(builder);
                 return Task.CompletedTask;
             }
         );
