@@ -31,6 +31,7 @@ internal sealed class SimulatedRuns(World world, string node)
             BlockBytes = 32 << _random.Next(4),
             SectionBytes = 128 << _random.Next(4),
             FileBytes = 512 << _random.Next(6),
+            WholeCheckpointBytes = 2048,
         };
 
     /// <summary>Works on the runs of the replicas under a directory, until their process dies.</summary>

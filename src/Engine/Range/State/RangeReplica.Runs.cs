@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Recovery;
@@ -61,6 +62,19 @@ internal sealed partial class RangeReplica : IRunOwner
                     _state.Splits.TryPeek(out var split) ? split.GcThreshold : _state.Store.GcThreshold,
                     [.. _state.GivenUp]
                 );
+        }
+    }
+
+    /// <summary>
+    /// Whether the replica may begin runs although its memory would do. A single voter may not: its two whole
+    /// checkpoints outlive a damaged block, whereas only a peer can mend a run.
+    /// </summary>
+    internal bool PrefersRuns
+    {
+        get
+        {
+            Debug.Assert(Gate.IsHeldByCurrentThread);
+            return Options.Runs is { MayBegin: true } && Configurations.Current.Voters.Length > 1;
         }
     }
 
@@ -231,6 +245,23 @@ internal sealed partial class RangeReplica : IRunOwner
 
         using (view)
             return RunFiles!.Garbage.FindNext(view, room);
+    }
+
+    /// <summary>
+    /// Whether the next checkpoint should be the first that flushes. On a nearly full disk it stays whole, because the
+    /// reserve was kept for that. Takes the gate.
+    /// </summary>
+    private bool HasOutgrownCheckpoints()
+    {
+        long stateBytes;
+        lock (Gate)
+        {
+            stateBytes = _state.Store.PayloadBytes;
+            if (HasRuns || !PrefersRuns || stateBytes <= Options.Runs!.Sizes.WholeCheckpointBytes)
+                return false;
+        }
+
+        return RunFiles!.Room.ForFlush(freedBytes: 0) >= stateBytes;
     }
 
     /// <summary>If the run does not fit, the files that merges have replaced go all the same.</summary>

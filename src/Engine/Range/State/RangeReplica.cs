@@ -416,6 +416,7 @@ internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
         byte[] meta;
         long stateBytes;
         Timestamp erased;
+        var beginsRuns = HasOutgrownCheckpoints();
         lock (Gate)
         {
             if (!IsLoaded || WaitsForRepair || (_state.Splits.Count > 0 && !SplittingFaults.EarlyCheckpoint))
@@ -429,7 +430,7 @@ internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 Log.AskToShrink();
             erased = endsErasure ? state.Erasure.WantedUpTo : state.Erasure.DoneUpTo;
             meta = ConfigurationCodec.Encode(Configurations.At(start));
-            if (HasRuns)
+            if (HasRuns || beginsRuns)
                 state.Store.Freeze(RunFiles!, mayCollect: true);
             checkpoint = state.BeginCheckpoint();
         }

@@ -267,7 +267,7 @@ public sealed class GarbageTests
         var replica = New();
         for (var at = 1UL; at <= 4; at++)
         {
-            Put(replica, at, $"{at}/", 100, Noise);
+            Put(replica, at, "a", 100, Noise);
             replica.Replica.Flush();
         }
 

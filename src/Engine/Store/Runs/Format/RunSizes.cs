@@ -15,4 +15,13 @@ internal sealed record RunSizes
 
     /// <summary>The keys and values of a file. A split rewrites one file of each run.</summary>
     public int FileBytes { get; init; } = 16 << 20;
+
+    /// <summary>
+    /// A replica with more keys and values than this begins runs at its next checkpoint. Otherwise each checkpoint
+    /// would write all of them, a split would copy them, and a restart would load them.
+    /// </summary>
+    public long WholeCheckpointBytes { get; init; } = 32 << 20;
+
+    /// <summary>A merge keeps no file with fewer keys and values, so that small files do not pile up.</summary>
+    public int LeastKeptBytes => FileBytes / 8;
 }

@@ -24,10 +24,10 @@ internal sealed class RunMerge(LayerStack stack, Layers replaced, RunFile? file,
     private const int BytesAroundVersion = 48;
 
     private readonly RunHold _hold = replaced.Directory.Hold(stack.Layers.Runs);
-    private readonly Layers _inputs = file is null ? replaced : new(replaced.Directory, [], [new([file])]);
     private bool _hasReplaced;
     private long _read;
     private long _reported;
+    private long _lookedAt; // the written bytes when it last looked at the disk
 
     /// <summary>Whether it wrote nothing for lack of room. It is not chosen again until there is more.</summary>
     public bool WasRefusedAtOnce { get; private set; }
@@ -50,10 +50,11 @@ internal sealed class RunMerge(LayerStack stack, Layers replaced, RunFile? file,
 
         var contention = Directory.Room.Contention;
         var factor = contention.FactorAt(rule.Threshold);
+        var parts = Divide();
         var likely =
-            _inputs.Frozen.Sum(table => table.PayloadBytes + (table.Versions * BytesAroundVersion))
-            + _inputs.Runs.Sum(run => run.Bytes);
-        if (likely * factor > room.Bytes && Measure(progress) * factor is > 0 and var needed && needed > room.Bytes)
+            replaced.Frozen.Sum(table => table.PayloadBytes + (table.Versions * BytesAroundVersion))
+            + parts.SelectMany(part => part.Inputs.Runs).Sum(run => run.Bytes);
+        if (likely * factor > room.Bytes && MeasureAll() * factor is > 0 and var needed && needed > room.Bytes)
         {
             room.Refused(needed);
             WasRefusedAtOnce = true;
@@ -62,16 +63,18 @@ internal sealed class RunMerge(LayerStack stack, Layers replaced, RunFile? file,
 
         try
         {
-            Write(progress);
+            Write(parts, progress);
             contention.NoteSuccess();
             return true;
         }
         catch (DiskFullException)
         {
             contention.NoteFailure(rule.Threshold);
-            room.Refused(Measure(progress) * contention.FactorAt(rule.Threshold));
+            room.Refused(MeasureAll() * contention.FactorAt(rule.Threshold));
             return false;
         }
+
+        long MeasureAll() => parts.Sum(part => Measure(part.Inputs, progress));
     }
 
     public void Dispose()
@@ -83,42 +86,64 @@ internal sealed class RunMerge(LayerStack stack, Layers replaced, RunFile? file,
         _hold.Dispose();
     }
 
-    private void Write(Action<long>? progress)
+    /// <summary>The parts of the result, in the order of their keys.</summary>
+    private List<MergePart> Divide()
+    {
+        if (file is null)
+            return replaced.Frozen is [] ? MergePart.Divide(replaced) : [new(replaced, Kept: [])];
+        var files = replaced.Runs[0].Files;
+        var index = Array.IndexOf(files, file);
+        return [new(new(Directory, [], []), files[..index]), new(Alone(file), files[(index + 1)..])];
+    }
+
+    private Layers Alone(RunFile input) => new(Directory, [], [new([input])]);
+
+    private void Write(List<MergePart> parts, Action<long>? progress)
     {
         using var writer = new RunWriter(Directory);
-        var (step, looked) = (StepOf(Directory.Storage.Sizes), 0L);
-        foreach (var (key, version) in Kept(progress))
+        var result = new List<RunFile>();
+        foreach (var part in parts)
+        {
+            if (part.Inputs is not { Frozen: [], Runs: [] })
+                result.AddRange(Write(part.Inputs, writer, progress));
+            result.AddRange(part.Kept);
+        }
+
+        lock (Directory.Gate)
+            _hasReplaced = stack.TryReplace(replaced, SortedRun.Of([.. result]));
+    }
+
+    private RunFile[] Write(Layers inputs, RunWriter writer, Action<long>? progress)
+    {
+        var step = StepOf(Directory.Storage.Sizes);
+        foreach (var (key, version) in Kept(inputs, progress))
         {
             if (file is not null)
                 Directory.Room.Borrow(file.Id, writer.Bytes + version.Value.Length + step); // the step is for buffers
             writer.Add(key.Span, version);
-            if (room.UsesReserve || writer.Bytes - looked < step)
+            if (room.UsesReserve || writer.Bytes - _lookedAt < step)
                 continue;
-            looked = writer.Bytes;
+            _lookedAt = writer.Bytes;
             if (Directory.Room.Measure().Spare < step)
                 throw new DiskFullException(Directory.Path, "others have taken the room of a merge");
         }
 
         var written = writer.EndRun();
-        var result = SortedRun.Of(
-            file is null ? written : [.. replaced.Runs[0].Files.SelectMany(old => old == file ? written : [old])]
-        );
         if (file is not null)
         {
             Directory.Room.Borrow(file.Id, writer.Bytes + (written.Length * PageBytes));
             Directory.Garbage.NoteClean(written, rule.Threshold);
         }
 
-        lock (Directory.Gate)
-            _hasReplaced = stack.TryReplace(replaced, result);
+        return written;
     }
 
-    /// <summary>The bytes that the result has on disk. Nothing is written.</summary>
-    private long Measure(Action<long>? progress)
+    /// <summary>The bytes that the new files have on disk. Nothing is written.</summary>
+    private long Measure(Layers inputs, Action<long>? progress)
     {
         var bytes = 0L;
         RunFileWriter? writer = null;
-        foreach (var (key, version) in Kept(progress))
+        foreach (var (key, version) in Kept(inputs, progress))
         {
             if (writer is not { IsFull: false })
             {
@@ -135,10 +160,10 @@ internal sealed class RunMerge(LayerStack stack, Layers replaced, RunFile? file,
 
     /// <summary>It reads no large value.</summary>
     private bool HasGarbage(RunFile input, Action<long>? progress) =>
-        Walk(progress).TakeWhile(step => step.Fate == VersionFate.Stays).Count() < input.Versions;
+        Walk(Alone(input), progress).TakeWhile(step => step.Fate == VersionFate.Stays).Count() < input.Versions;
 
-    private IEnumerable<MvccRow> Kept(Action<long>? progress) =>
-        Walk(progress)
+    private IEnumerable<MvccRow> Kept(Layers inputs, Action<long>? progress) =>
+        Walk(inputs, progress)
             .Where(step => step.Fate != VersionFate.Goes)
             .Select(step => new MvccRow(
                 step.At.Key,
@@ -148,9 +173,9 @@ internal sealed class RunMerge(LayerStack stack, Layers replaced, RunFile? file,
             ));
 
     /// <summary>Stops at each version above the threshold, and at each key's newest one up to it.</summary>
-    private IEnumerable<(VersionCursor At, VersionFate Fate)> Walk(Action<long>? progress)
+    private IEnumerable<(VersionCursor At, VersionFate Fate)> Walk(Layers inputs, Action<long>? progress)
     {
-        var cursor = new MergingCursor([.. _inputs.Cursors(ReadMode.PastCache)]);
+        var cursor = new MergingCursor([.. inputs.Cursors(ReadMode.PastCache)]);
         for (cursor.Seek([], Timestamp.Max); cursor.IsValid; )
         {
             var fate = rule.Judge(cursor.Key.Span, cursor.Head);
