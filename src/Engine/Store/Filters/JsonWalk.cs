@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Text;
@@ -15,6 +16,17 @@ internal static class JsonWalk
     /// <summary>Both serializers read no deeper value, unless they are told to.</summary>
     private const int MaxDepthOfRefs = 64;
 
+    /// <summary>How the name of a member is compared.</summary>
+    private enum Spelling
+    {
+        Exact,
+
+        /// <summary>No other letter folds into ASCII, so such a name keeps its length.</summary>
+        CaselessAscii,
+
+        Folded,
+    }
+
     public static ReadOnlySpan<byte> Root(ReadOnlySpan<byte> document)
     {
         var (start, end) = (SkipSpace(document, 0), document.Length);
@@ -24,51 +36,12 @@ internal static class JsonWalk
     }
 
     /// <summary>The last member of this name.</summary>
-    public static ReadOnlySpan<byte> Member(ReadOnlySpan<byte> json, ReadOnlySpan<byte> name)
-    {
-        ReadOnlySpan<byte> found = [];
-        if (json is not [(byte)'{', ..])
-            return found;
-        var hasEscapes = json.Contains((byte)'\\');
-        for (var at = SkipSpace(json, 1); at < json.Length && json[at] == '"'; )
-        {
-            var nameEnd = EndOfString(json, at);
-            var start = SkipSeparator(json, nameEnd);
-            var end = EndOfValue(json, start);
-            if ((hasEscapes || nameEnd - at == name.Length + 2) && Text(json[at..nameEnd]).SequenceEqual(name))
-                found = json[start..end];
-            at = SkipSeparator(json, end);
-        }
-
-        return found;
-    }
+    public static ReadOnlySpan<byte> Member(ReadOnlySpan<byte> json, ReadOnlySpan<byte> name) =>
+        FindMember(json, name, Spelling.Exact);
 
     /// <summary>The last member whose name <see cref="Letters.Fold"/> makes into this one.</summary>
-    public static ReadOnlySpan<byte> CaselessMember(ReadOnlySpan<byte> json, ReadOnlySpan<byte> folded)
-    {
-        ReadOnlySpan<byte> found = [];
-        if (json is not [(byte)'{', ..])
-            return found;
-
-        // No other letter folds into ASCII.
-        var (hasEscapes, isAscii) = (json.Contains((byte)'\\'), Ascii.IsValid(folded));
-        for (var at = SkipSpace(json, 1); at < json.Length && json[at] == '"'; )
-        {
-            var nameEnd = EndOfString(json, at);
-            var start = SkipSeparator(json, nameEnd);
-            var end = EndOfValue(json, start);
-            if (
-                isAscii
-                    ? (hasEscapes || nameEnd - at == folded.Length + 2)
-                        && Ascii.EqualsIgnoreCase(Text(json[at..nameEnd]), folded)
-                    : folded.SequenceEqual(Letters.Fold(Text(json[at..nameEnd])))
-            )
-                found = json[start..end];
-            at = SkipSeparator(json, end);
-        }
-
-        return found;
-    }
+    public static ReadOnlySpan<byte> CaselessMember(ReadOnlySpan<byte> json, ReadOnlySpan<byte> folded) =>
+        FindMember(json, folded, Ascii.IsValid(folded) ? Spelling.CaselessAscii : Spelling.Folded);
 
     /// <summary>Steps through an object, from <paramref name="at"/> zero. A name has its quotes.</summary>
     public static bool TryNextMember(
@@ -145,6 +118,48 @@ internal static class JsonWalk
         var text = quoted.Length < 2 ? [] : quoted[1..^1];
         return text.Contains((byte)'\\') ? Unescape(text) : text;
     }
+
+    /// <summary>
+    /// Passes the object in blocks of 64 bytes, and looks only at those of its own strings that can spell the name.
+    /// </summary>
+    private static ReadOnlySpan<byte> FindMember(ReadOnlySpan<byte> json, ReadOnlySpan<byte> name, Spelling spelling)
+    {
+        if (json is not [(byte)'{', ..])
+            return [];
+        var found = -1;
+        var blocks = default(JsonBlocks);
+        while (blocks.MoveNext(json))
+        {
+            var ends = spelling == Spelling.Folded ? blocks.StringEnds : blocks.EndsOfPossibleLength(name.Length);
+            for (; ends != 0; ends &= ends - 1)
+            {
+                var bit = BitOperations.TrailingZeroCount(ends);
+                if (blocks.DepthAt(bit) != 1)
+                    continue;
+                var (start, end) = blocks.StringEndingAt(bit);
+
+                // Only an escape, or the folding of a letter beyond ASCII, changes the length of a name.
+                if (spelling != Spelling.Folded && end - start - 2 != name.Length && !blocks.HasSeenEscape)
+                    continue;
+                var colon = SkipSpace(json, end);
+                if (colon < json.Length && json[colon] == ':' && Spells(json[start..end], name, spelling))
+                    found = colon;
+            }
+        }
+
+        if (found < 0)
+            return [];
+        var value = SkipSpace(json, found + 1);
+        return json[value..EndOfValue(json, value)];
+    }
+
+    private static bool Spells(ReadOnlySpan<byte> quoted, ReadOnlySpan<byte> name, Spelling spelling) =>
+        spelling switch
+        {
+            Spelling.Exact => name.SequenceEqual(Text(quoted)),
+            Spelling.CaselessAscii => Ascii.EqualsIgnoreCase(Text(quoted), name),
+            _ => name.SequenceEqual(Letters.Fold(Text(quoted))),
+        };
 
     private static ReadOnlySpan<byte> Unescape(ReadOnlySpan<byte> text)
     {
