@@ -75,7 +75,7 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
         else if ((fitsLine || !isExact) && Values.IsJson(value))
         {
             json.WritePropertyName("json");
-            json.WriteRawValue(value.Text.Replace('\r', ' ').Replace('\n', ' '), skipInputValidation: true);
+            json.WriteRawValue(Values.OnOneLine(bytes), skipInputValidation: true);
         }
         else
         {

@@ -40,21 +40,30 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
     private async IAsyncEnumerable<Row> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var view = new ReadView(keyspace, KeepsBytes: IsExact, ReadLevel.Linearizable, Session: null);
-        var first = new PageRequest(range, Math.Min(Limit ?? PageSize, PageSize)) { KeysOnly = KeysOnly };
-        var path = HttpKeys.WithAsOf(HttpKeys.PathOfPage("/v1/kv", view, first), AsOf);
-        await foreach (var page in ReadAhead.PagesAsync<ScanPage>(AskAsync, IsLast, cancellationToken))
+        var request = new PageRequest(range, Math.Min(Limit ?? PageSize, PageSize)) { KeysOnly = KeysOnly };
+        await foreach (var page in ReadAhead.PagesAsync<StoredPage>(AskAsync, IsLast, cancellationToken))
         {
             ReadTimestamp = page.ReadTimestamp;
-            foreach (var row in page.Items)
-                yield return ToRow(row, KeysOnly);
+            foreach (var row in page.Rows)
+                yield return new(row.Key, KeysOnly ? default(Blob?) : row.Value, row.ExpiresAt, row.Version)
+                {
+                    LeaseDigest = row.LeaseDigest,
+                };
         }
 
-        static bool IsLast(ScanPage page) => page.Cursor is null;
+        static bool IsLast(StoredPage page) => page.Cursor is null;
 
-        async Task<ScanPage> AskAsync(ScanPage? before)
+        async Task<StoredPage> AskAsync(StoredPage? before)
         {
-            var call = Call.Harmless(HttpMethod.Get, before is null ? path : $"{path}&cursor={before.Cursor}");
-            return (await connection.SendAsync(call, cancellationToken)).Read(WireJson.Default.ScanPage);
+            if (before is not null)
+                request = request.After(before);
+            var call = Call.Harmless(
+                    HttpMethod.Get,
+                    HttpKeys.WithAsOf(HttpKeys.PathOfPage("/v1/kv", view, request), AsOf)
+                )
+                .ScanningFrom(new(keyspace, request.Position), range.IsDescending)
+                .AcceptingRows();
+            return HttpKeys.ToStoredPage(view, await connection.SendAsync(call, cancellationToken));
         }
     }
 }

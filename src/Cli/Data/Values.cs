@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using GrainDb.Cli.Printing;
@@ -39,9 +40,22 @@ internal static class Values
             || type.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
     }
 
+    /// <summary>A document without the white space around it, and with spaces in place of its line breaks.</summary>
+    public static ReadOnlySpan<byte> OnOneLine(ReadOnlySpan<byte> document)
+    {
+        document = document.Trim(" \t\r\n"u8);
+        if (!document.ContainsAny("\r\n"u8))
+            return document;
+        var line = document.ToArray().AsSpan();
+        line.Replace((byte)'\r', (byte)' ');
+        line.Replace((byte)'\n', (byte)' ');
+        return line;
+    }
+
     /// <summary>The beginning of a value, for a table.</summary>
     public static string Preview(Blob value) =>
         !Utf8.IsValid(value.Bytes.Span) ? $"(binary, {Shown.Size(value.Bytes.Length)})"
+        : IsJson(value) ? Shown.Json(Encoding.UTF8.GetString(OnOneLine(value.Bytes.Span)))
         : IsJsonType(value.MediaType) ? Shown.Json(value.Text)
         : Shown.Cut(value.Text);
 
