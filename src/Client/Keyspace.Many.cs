@@ -10,6 +10,8 @@ public sealed partial class Keyspace<T>
 {
     private const int KeysPerPage = 5000;
 
+    private const int RowsPerLongPage = 4000;
+
     /// <summary>Reads keys from one snapshot, at their leaders.</summary>
     /// <param name="keys">At most 1 000.</param>
     /// <param name="cancellationToken">Ends the call.</param>
@@ -153,60 +155,25 @@ public sealed partial class Keyspace<T>
 
     /// <param name="range">Which keys.</param>
     /// <param name="asOf">Null for the present.</param>
-    /// <param name="progress">Gets the keys so far, and their share of the whole if that is known.</param>
+    /// <param name="progress">Gets the keys so far, before each further request.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     internal async Task<long> CountAsync(
         KeyRange range,
         string? asOf,
-        Action<long, double?>? progress,
+        Action<long>? progress,
         CancellationToken cancellationToken
     )
     {
         ArgumentNullException.ThrowIfNull(range);
-
-        // The snapshot holds for the whole interval only if its request names the whole interval.
-        var first = await Backend.Keys.CountAsync(View, range, asOf, cursor: null, cancellationToken);
-        if (first.Cursor is null)
-            return first.Keys;
-
-        // At a weaker level the nodes choose which replicas can serve the rest.
-        if (View.Level != ReadLevel.Linearizable || await TryCutAsync(range, first) is not { } parts)
+        var (count, cursor) = (0L, default(string));
+        while (true)
         {
-            var sum = first.Keys;
-            await foreach (var counted in PagesAsync(range, asOf, first.Cursor, cancellationToken))
-            {
-                sum += counted;
-                progress?.Invoke(sum, null);
-            }
-
-            return sum;
-        }
-
-        // The parts count the first page's keys again, because a cursor does not tell where it stands.
-        var count = await IntervalParts.CountAsync(
-            parts,
-            (part, token) => PagesAsync(KeyRange.Of(part), first.ReadTimestamp, cursor: null, token),
-            progress,
-            cancellationToken
-        );
-
-        // If the keyspace was deleted and created again meanwhile, parts have found it empty. Only a cursor is refused.
-        await Backend.Keys.CountAsync(View, range, asOf, first.Cursor, cancellationToken);
-        return count;
-
-        async IAsyncEnumerable<long> PagesAsync(
-            KeyRange keys,
-            string? snapshot,
-            string? cursor,
-            [EnumeratorCancellation] CancellationToken token
-        )
-        {
-            do
-            {
-                var page = await Backend.Keys.CountAsync(View, keys, snapshot, cursor, token);
-                yield return page.Keys;
-                cursor = page.Cursor;
-            } while (cursor is not null);
+            var page = await Backend.Keys.CountAsync(View, range, asOf, cursor, cancellationToken);
+            count += page.Keys;
+            cursor = page.Cursor;
+            if (cursor is null)
+                return count;
+            progress?.Invoke(count);
         }
     }
 
@@ -265,15 +232,22 @@ public sealed partial class Keyspace<T>
     private static async Task<List<Interval>?> TryCutAsync(KeyRange range, IntervalStep first) =>
         IntervalParts.Cut(range.Interval, await first.ReadRangeStartsAsync()) is { Count: > 1 } parts ? parts : null;
 
-    private IAsyncEnumerable<StoredPage> ReadPagesAsync(PageRequest request, CancellationToken cancellationToken) =>
-        ReadAhead.PagesAsync<StoredPage>(
+    private IAsyncEnumerable<StoredPage> ReadPagesAsync(PageRequest request, CancellationToken cancellationToken)
+    {
+        var pages = 0;
+        return ReadAhead.PagesAsync<StoredPage>(
             before =>
             {
                 if (before is not null)
                     request = request.After(before);
+
+                // The pages grow with what the caller has read, so one that it does not want is a small part of that.
+                if (++pages > 2 && request.Limit < RowsPerLongPage)
+                    request = request with { Limit = 2 * request.Limit };
                 return Backend.Keys.ScanAsync(View, request, cancellationToken);
             },
             page => page.Cursor is null,
             cancellationToken
         );
+    }
 }

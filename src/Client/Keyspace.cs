@@ -284,7 +284,8 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
 
     /// <summary>Reads keys in their order. All pages show one snapshot.</summary>
     /// <param name="range">Which keys; all of them by default.</param>
-    public Scan<T> ScanAsync(KeyRange? range = null) => new(Format, range, ReadPagesAsync);
+    public Scan<T> ScanAsync(KeyRange? range = null) =>
+        new(Format, range, ReadPagesAsync) { ParsesAhead = Format is not BlobFormat };
 
     /// <summary>Reads the versions of a key that are still stored, the newest first.</summary>
     /// <param name="key">The key.</param>

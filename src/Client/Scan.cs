@@ -1,4 +1,5 @@
 using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Bulk;
 using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
@@ -10,6 +11,9 @@ namespace GrainDb.Client;
 public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
 {
     private const int PageSize = 1000;
+
+    /// <summary>Most scans end within so many pages, and would gain nothing from other threads.</summary>
+    private const int ShortPages = 2;
 
     private readonly ValueFormat<T> _format;
     private readonly Func<PageRequest, CancellationToken, IAsyncEnumerable<StoredPage>> _readPages;
@@ -44,14 +48,28 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
         private set;
     }
 
+    /// <summary>Whether it parses values before the caller comes to them. False in a transaction, and for bytes.</summary>
+    internal bool ParsesAhead { get; init; }
+
     /// <inheritdoc/>
     public async IAsyncEnumerator<Entry<T>> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
+        var pages = 0;
         await foreach (var page in _readPages(_first, cancellationToken))
         {
             ReadTimestamp = page.ReadTimestamp;
-            foreach (var row in page.Rows)
-                yield return _format.ToEntry(row);
+            if (++pages <= ShortPages || !ParsesAhead)
+            {
+                foreach (var row in page.Rows)
+                    yield return _format.ToEntry(row);
+                continue;
+            }
+
+            await foreach (var batch in ParseAhead.BatchesAsync(page.Rows, row => _format.ToEntry(row)))
+            {
+                foreach (var entry in batch)
+                    yield return entry;
+            }
         }
     }
 }

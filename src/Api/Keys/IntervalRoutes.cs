@@ -23,7 +23,7 @@ internal static class IntervalRoutes
             .WithSummary("Count keys")
             .WithDescription(
                 "Counts the keys of a strong keyspace between a scan's bounds, in one snapshot. "
-                    + "A request counts at most 100000 keys, and fewer if half of its time is over."
+                    + "A request that takes more than about a second can end early, with a cursor."
             )
             .OfInterval()
             .WithQuery(KeysApi.AsOfParameter, "A timestamp (16 hex digits) or an RFC 3339 time.")

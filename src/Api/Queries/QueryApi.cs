@@ -29,7 +29,7 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
             .WithSummary("Find keys by their values")
             .WithDescription(
                 "The JSON values of a strong keyspace that meet a condition, in one snapshot. "
-                    + "A page also ends after 4 MiB, 100000 keys or half of its time."
+                    + "A page also ends after 4 MiB, 100000 keys or half of its time. A count can pass more keys."
             )
             .WithPath("keyspace", "Name of the keyspace.")
             .WithJsonBody(typeof(QueryBody), required: false)

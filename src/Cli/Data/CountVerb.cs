@@ -45,7 +45,7 @@ internal sealed class CountVerb : KeyspaceVerb
         return await keyspace.CountAsync(
             range,
             asOf,
-            (soFar, share) => progress.Show($"{soFar} keys so far", share),
+            soFar => progress.Show($"{soFar} keys so far"),
             cancellationToken
         );
     }

@@ -8,7 +8,7 @@ namespace GrainDb.Interfaces.Keys;
 /// <param name="Start">Inclusive lower bound of the user's keys; empty for none.</param>
 /// <param name="End">Exclusive upper bound; null for none.</param>
 /// <param name="AsOf">Snapshot; zero on the first page, then the page's <see cref="ScanResult.ReadTimestamp"/>.</param>
-/// <param name="Limit">1 to <see cref="KeyLimits.MaxScanLimit"/> rows. A count may ask for more.</param>
+/// <param name="Limit">1 to <see cref="KeyLimits.MaxScanLimit"/> rows.</param>
 /// <param name="Reverse">Descending order.</param>
 /// <param name="KeysOnly">Leave the values out.</param>
 /// <param name="ResumeKey">The previous page's <see cref="ScanResult.ResumeKey"/>; null on the first page.</param>
@@ -24,8 +24,8 @@ public sealed record ScanQuery(
 )
 {
     /// <summary>
-    /// Whether the rows may be left out, and only counted in <see cref="ScanResult.Counted"/>. A store that does not
-    /// know this returns them, so add both numbers.
+    /// Whether the rows are left out, and only counted in <see cref="ScanResult.Counted"/>. Time bounds such a page,
+    /// and <see cref="Limit"/> only the part of it that finds the snapshot.
     /// </summary>
     [Id(7)]
     public bool CountOnly { get; init; }

@@ -17,7 +17,7 @@ internal static class QueryLimits
     /// <summary>The values of one <c>in</c>.</summary>
     public const int MaxListValues = 1_000;
 
-    /// <summary>A page ends after so many keys, however few of them match.</summary>
+    /// <summary>A page ends after so many keys, however few of them match. A count by a scan goes on.</summary>
     public const int MaxExaminedKeys = 100_000;
 
     /// <summary>Each page of an order that no index has passes all its matches.</summary>

@@ -181,7 +181,7 @@ public sealed class QueryTests : IAsyncLifetime
             Text(await _shop.QueryAsync(Shop.Ordered, 400), "detail"),
             StringComparison.Ordinal
         );
-        await CountAsync();
+        Assert.Equal(Keys, (await _shop.CountPagesAsync()).Sum());
         for (var node = 0; node < 3; node++)
             _cluster.SetFreeBytes(node, 0);
         await _shop.SendAsync($"PUT {_shop.IndexPath}", 201, Shop.Index);
@@ -189,14 +189,8 @@ public sealed class QueryTests : IAsyncLifetime
         for (var node = 0; node < 3; node++)
             _cluster.SetFreeBytes(node, null);
         await _shop.UntilReadyAsync();
-        await CountAsync();
-
-        async Task CountAsync()
-        {
-            var counts = await _shop.CountPagesAsync();
-
-            Assert.Equal((Keys, true), (counts.Sum(), counts.Max() <= QueryLimits.MaxExaminedKeys));
-        }
+        var byIndex = await _shop.CountPagesAsync();
+        Assert.Equal((Keys, true), (byIndex.Sum(), byIndex.Max() <= QueryLimits.MaxExaminedKeys));
     }
 
     [LongFact]

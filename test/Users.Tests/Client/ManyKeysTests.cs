@@ -92,7 +92,7 @@ public abstract class ManyKeysTests(ClusterFixture fixture)
     }
 
     [LongFact]
-    public async Task A_count_of_more_keys_than_one_request_counts_adds_its_pages()
+    public async Task One_request_counts_more_keys_than_a_page_of_a_query_passes()
     {
         await _numbers.PutManyAsync(Rows("counted/", 100_001), null, Ending);
 
@@ -102,8 +102,30 @@ public abstract class ManyKeysTests(ClusterFixture fixture)
                 .Http.GetStringAsync(new Uri("/v1/count/default?prefix=counted/", UriKind.Relative), Ending)
         );
 
-        Assert.Equal((100_000, true), (page.GetProperty("count").GetInt32(), page.TryGetProperty("cursor", out _)));
+        Assert.Equal((100_001, false), (page.GetProperty("count").GetInt32(), page.TryGetProperty("cursor", out _)));
         Assert.Equal(100_001, await _numbers.CountAsync(KeyRange.Prefix("counted/"), Ending));
+    }
+
+    [Fact, OnlyInCi]
+    public async Task A_long_scan_has_its_rows_in_order_and_fails_at_the_value_of_another_type()
+    {
+        const int Rows = 8_500,
+            Odd = 4_321;
+        var rows = Enumerable.Range(0, Rows).Select(i => (Key: new Key($"long/{i:0000}"), Value: (long)i)).ToList();
+        await _numbers.PutManyAsync(rows, null, Ending);
+        var scan = _numbers.ScanAsync(KeyRange.Prefix("long/"));
+        Assert.Equal(rows, await scan.Select(entry => (entry.Key, entry.Value)).ToListAsync(Ending));
+
+        await fixture.Client.Keyspace<string>("default").PutAsync(rows[Odd].Key, "text", cancellationToken: Ending);
+
+        Assert.Equal(Odd, await scan.Take(Odd).CountAsync(Ending));
+        var read = 0;
+        var failure = await Assert.ThrowsAsync<ValueFormatException>(async () =>
+        {
+            await foreach (var entry in scan.WithCancellation(Ending))
+                Assert.Equal(read++, entry.Value);
+        });
+        Assert.Equal((Odd, rows[Odd].Key), (read, failure.Key));
     }
 
     [Fact]

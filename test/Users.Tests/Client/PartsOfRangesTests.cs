@@ -6,7 +6,7 @@ using GrainDb.Client.Http;
 
 namespace GrainDb.Client.Tests;
 
-/// <summary>A long count or deletion is cut where ranges begin.</summary>
+/// <summary>Counts and deletions over several ranges. A long deletion is cut where ranges begin.</summary>
 public sealed class PartsOfRangesTests(ClusterFixture fixture) : IAsyncLifetime
 {
     private const int Keys = 6000;
@@ -38,57 +38,34 @@ public sealed class PartsOfRangesTests(ClusterFixture fixture) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task All_parts_of_a_count_read_the_snapshot_of_its_first_page()
+    public async Task All_requests_of_a_count_read_the_snapshot_of_the_first()
     {
         await FillAsync(new { splitKeys = SplitKeys });
-        GiveFirstPageACursor(meanwhile: () => Direct.PutManyAsync([("k/1/late", 1), ("k/9/late", 1)], null, Ending));
-        var shown = new List<(long Keys, double? Share)>();
+        EndFirstPageAfterOneKey(meanwhile: () => Direct.PutManyAsync([("k/1/late", 1), ("k/9/late", 1)], null, Ending));
+        var shown = new List<long>();
 
-        var count = await Watched.CountAsync(Inside, asOf: null, (keys, share) => shown.Add((keys, share)), Ending);
+        Assert.Equal(Keys, await Watched.CountAsync(Inside, asOf: null, shown.Add, Ending));
 
-        Assert.Equal(Keys, count);
-        Assert.Equal(["k/ k/4", "k/4 k/5", "k/5 k0"], PartsOf("count").Order(StringComparer.Ordinal));
-        Assert.Equal([0, 1 / 3.0, 2 / 3.0, 1], shown.Select(each => each.Share).Distinct());
-        Assert.Equal((Keys, 1), shown[^1]);
+        Assert.Equal([1], shown);
     }
 
     [Theory, OnlyInCi]
-    [InlineData(false, "keyspace_not_found")]
-    [InlineData(true, "snapshot_too_old")]
-    public async Task A_count_fails_if_its_keyspace_is_deleted_before_the_parts(bool isCreatedAgain, string code)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_count_fails_if_its_keyspace_is_deleted_between_its_requests(bool isCreatedAgain)
     {
         await FillAsync(new { splitKeys = SplitKeys });
-        GiveFirstPageACursor(meanwhile: () => Task.CompletedTask);
-        var withCursor = _network.Around;
-        _network.Around = async (request, send) =>
+        EndFirstPageAfterOneKey(meanwhile: async () =>
         {
-            var response = await withCursor(request, send);
-            if (request.RequestUri!.AbsolutePath.EndsWith("/layout", StringComparison.Ordinal))
-            {
-                await response.Content.LoadIntoBufferAsync(Ending);
-                await fixture.Client.DeleteKeyspaceAsync(_name, Ending);
-                if (isCreatedAgain)
-                    await fixture.Client.CreateKeyspaceAsync(_name, cancellationToken: Ending);
-            }
-
-            return response;
-        };
+            await fixture.Client.DeleteKeyspaceAsync(_name, Ending);
+            if (isCreatedAgain)
+                await fixture.Client.CreateKeyspaceAsync(_name, cancellationToken: Ending);
+        });
 
         var failed = await Assert.ThrowsAsync<GrainDbException>(() => Watched.CountAsync(Inside, Ending));
 
-        Assert.Equal(code, failed.Code);
+        Assert.Equal("snapshot_too_old", failed.Code);
         await fixture.Client.CreateKeyspaceAsync(_name, cancellationToken: Ending);
-    }
-
-    [LongFact]
-    public async Task A_part_goes_on_behind_its_own_first_page()
-    {
-        await FillAsync(new { splitKeys = SplitKeys });
-        await Direct.PutManyAsync(Enumerable.Range(0, 100_001).Select(i => ((Key)$"k/4/{i}", 1L)), null, Ending);
-
-        Assert.Equal(Keys + 100_001, await Watched.CountAsync(Inside, Ending));
-
-        Assert.Equal(["k/ k/4", "k/4 k/5", "k/4 k/5", "k/5 k0"], PartsOf("count").Order(StringComparer.Ordinal));
     }
 
     [Fact, OnlyInCi]
@@ -164,8 +141,8 @@ public sealed class PartsOfRangesTests(ClusterFixture fixture) : IAsyncLifetime
         await Direct.PutManyAsync(keys.Select(key => ((Key)key, 1L)), null, Ending);
     }
 
-    /// <summary>A count has a cursor of its own only behind 100 000 keys, but it accepts that of a scan.</summary>
-    private void GiveFirstPageACursor(Func<Task> meanwhile) =>
+    /// <summary>A count has a cursor of its own only when it is late, but it accepts that of a scan.</summary>
+    private void EndFirstPageAfterOneKey(Func<Task> meanwhile) =>
         _network.Around = async (request, send) =>
         {
             var response = await send();
@@ -176,6 +153,7 @@ public sealed class PartsOfRangesTests(ClusterFixture fixture) : IAsyncLifetime
             var scan = await fixture
                 .Cluster.Nodes[0]
                 .Http.GetFromJsonAsync<JsonObject>($"/v1/kv/{_name}?prefix=k/&keysOnly=true&limit=1", Ending);
+            page["count"] = 1;
             page["cursor"] = scan!["cursor"]!.DeepClone();
             response.Content = JsonContent.Create(page);
             await meanwhile();

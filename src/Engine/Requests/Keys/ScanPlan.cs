@@ -12,7 +12,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Keys;
 
 /// <summary>
-/// One page of a scan over the ranges of a keyspace, one after the other, all at one snapshot.
+/// One page of a scan over the ranges of a keyspace, one after the other, all at one snapshot. A count only
+/// finds its snapshot here, and goes on in <see cref="CountPlan"/>.
 /// Under hash partitioning the ranges are walked in hash order, and the bounds of the user's keys filter.
 /// <para>
 /// Invariant: the snapshot of a linearizable first page has everything that was acknowledged before in the scan's whole
@@ -54,14 +55,56 @@ internal sealed class ScanPlan
     /// <summary>Whether the page ends where a range would have to go on in its lane.</summary>
     public bool IsBrief { get; init; }
 
-    public async ValueTask<ScanResult> RunAsync(CancellationToken cancellationToken)
+    private bool IsCount =>
+        !IsBrief
+        && !_query.Reverse
+        && (Values is null ? _query.CountOnly : Values is { CountOnly: true, Order: null, Entries: null });
+
+    public ValueTask<ScanResult> RunAsync(CancellationToken cancellationToken) =>
+        IsCount && !IsExhausted ? CountAsync(cancellationToken) : ReadPageAsync(cancellationToken);
+
+    private async ValueTask<ScanResult> CountAsync(CancellationToken cancellationToken)
+    {
+        if (!_query.AsOf.IsZero)
+            return await CountRestAsync(_query.AsOf, before: null, cancellationToken);
+
+        // A query has no use for a short first page, because it settles its snapshot before it reads.
+        if (Values is not null && _consistency.Level == ReadLevel.Linearizable && !IsInOneRange)
+        {
+            var (at, unconfirmed) = await PresentSnapshot.TrySettleAsync(
+                _context,
+                _context.Clock.Now(),
+                cancellationToken
+            );
+            return unconfirmed is null
+                ? await CountRestAsync(at, before: null, cancellationToken)
+                : ScanResult.Failed(unconfirmed);
+        }
+
+        var first = await ReadPageAsync(cancellationToken);
+        if (first.ResumeKey is null)
+            return first;
+        _start = first.ResumeKey;
+        if (IsExhausted)
+            return first with { ResumeKey = null };
+        return await CountRestAsync(first.ReadTimestamp, first, cancellationToken);
+    }
+
+    private ValueTask<ScanResult> CountRestAsync(Timestamp at, ScanResult? before, CancellationToken cancellationToken)
+    {
+        var whole = ScanOf(_map.Find(_start), at, CountPlan.MaxKeys, KeyLimits.MaxScanPageBytes);
+        var continuesRange = _query.ResumeKey is not null && !_start.SequenceEqual(_map.Find(_start).Start);
+        return new CountPlan(_map, whole, _ranges, PageTime, cancellationToken).RunAsync(before, continuesRange);
+    }
+
+    private async ValueTask<ScanResult> ReadPageAsync(CancellationToken cancellationToken)
     {
         if (_map.Ranges.Count == 1 || !_query.AsOf.IsZero)
             return await RunAsync(Timestamp.Zero, reader: null);
 
         // A leader knows the present of its whole range.
         if (_consistency.Level == ReadLevel.Linearizable)
-            return _map.IndexOf(_start) == _map.LastIndexBelow(_end)
+            return IsInOneRange
                 ? await RunAsync(Timestamp.Zero, reader: null)
                 : await ReadPresentAsync(cancellationToken);
 
@@ -165,22 +208,10 @@ internal sealed class ScanPlan
         while (!IsExhausted)
         {
             var range = _map.Ranges[_query.Reverse ? _map.LastIndexBelow(_end) : _map.IndexOf(_start)];
-            var scan = new RangeScan(
-                _start,
-                _end,
-                at,
-                _query.Limit - items.Count - counted,
-                _query.Reverse,
-                _query.KeysOnly,
-                bytes,
-                _filter,
-                range.Generation
-            )
+            var scan = ScanOf(range, at, _query.Limit - items.Count - counted, bytes) with
             {
-                Consistency = _consistency,
                 MayReadEarlier = mayReadEarlier,
                 Reader = reader,
-                CountOnly = _query.CountOnly,
                 Patience = IsBrief ? TimeSpan.Zero : PageTime?.Left,
                 Values = Values is null ? null : Values with { MaxKeys = Values.MaxKeys - figures.Keys },
             };
@@ -248,6 +279,16 @@ internal sealed class ScanPlan
                 true
             );
     }
+
+    private RangeScan ScanOf(RangeDescriptor range, Timestamp at, int limit, int bytes) =>
+        new(_start, _end, at, limit, _query.Reverse, _query.KeysOnly, bytes, _filter, range.Generation)
+        {
+            Consistency = _consistency,
+            CountOnly = _query.CountOnly,
+            Values = Values,
+        };
+
+    private bool IsInOneRange => _map.IndexOf(_start) == _map.LastIndexBelow(_end);
 
     private bool IsSpent(QueryFigures figures) => figures.Keys >= Values?.MaxKeys || PageTime?.IsOver == true;
 
