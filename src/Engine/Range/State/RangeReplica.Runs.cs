@@ -201,6 +201,24 @@ internal sealed partial class RangeReplica : IRunOwner
         }
     }
 
+    /// <summary>
+    /// Gives the replica layers while a record is applied, unless a checkpoint or a split needs its table to stay. It
+    /// cannot wait for those, because it holds the gate.
+    /// </summary>
+    private void TryBeginRuns()
+    {
+        if (HasRuns || !PrefersRuns || _flushing.IsHeldByCurrentThread || !_flushing.TryEnter())
+            return;
+        try
+        {
+            _state.Store.Freeze(RunFiles!, mayCollect: _state.Splits.Count == 0);
+        }
+        finally
+        {
+            _flushing.Exit();
+        }
+    }
+
     private void FlushFrozen(long freedBytes)
     {
         _pace?.Hurry();

@@ -256,6 +256,8 @@ internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
             throw NotLoaded;
         try
         {
+            if (record.Type == RangeRecordType.RunFile)
+                TryBeginRuns();
             if (_state.Apply(record))
                 _lastChange = record.Lsn;
         }
@@ -633,7 +635,7 @@ internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 return false;
             stateBytes = Store.PayloadBytes;
             isDue =
-                Store.Stack is { HasReplacedFiles: true }
+                Store.Stack is { HasReplacedFiles: true } or { IsFlushDue: true }
                 || EndsErasure
                 || (WantedCheckpoint > Log.CheckpointLsn && AppliedLsn >= WantedCheckpoint)
                 || Log.ShouldCheckpoint(stateBytes + Transactions.ResultBytes)

@@ -96,6 +96,10 @@ internal sealed class RangeState(RangeCapacity capacity)
                 Import(new PayloadReader(record.Payload, "import record"));
                 LastThresholdUse = record.Lsn;
                 return true;
+            case RangeRecordType.RunFile:
+                Store.Add(RunImage.Decode(record.Payload));
+                LastThresholdUse = record.Lsn; // a late file must find the tombstones that hide its versions
+                return true;
             case RangeRecordType.GiveUp:
                 GivenUp.Enqueue(new(record.Timestamp, GiveUpCodec.Decode(record.Payload)));
                 LastThresholdUse = record.Lsn;

@@ -55,6 +55,9 @@ internal static class RangeRecordType
     /// </summary>
     public const byte Seal = 12;
 
+    /// <summary>Entries of an index's build, as a finished file of a run. Payload: <c>RunImage</c>.</summary>
+    public const byte RunFile = 13;
+
     /// <summary>The size of a <see cref="LeaderStart"/> payload before its configuration.</summary>
     internal const int LeaderStartHeaderBytes = 8;
 }

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Runs;
 /// The present <see cref="Layers"/> of a replica of either family, and their changes. A change is only in memory: the
 /// log has all that the newest checkpoint lacks. The replica's gate guards it, except where a member says otherwise.
 /// </summary>
-internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) : IDisposable
+internal sealed partial class LayerStack(RunDirectory directory, RunManifest manifest) : IDisposable
 {
     public const string DamagedDetail = "it has a damaged run, and waits for a sound copy";
 
@@ -47,7 +47,7 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
     public bool IsMergeDue => MergePolicy.Choose(Mergeable, long.MaxValue) is not [];
 
     private SortedRun[] Mergeable =>
-        Array.FindAll(Layers.Runs, run => !_merging.Contains(run) && !directory.IsDamaged(run));
+        Array.FindAll(Layers.Runs, run => !_merging.Contains(run) && !directory.IsDamaged(run) && !HasImages(run));
 
     /// <summary>For a replica that has had all versions in memory and in its checkpoints.</summary>
     public static LayerStack Begin(RunDirectory directory) =>
@@ -82,13 +82,16 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
         Generation = new();
     }
 
-    /// <summary>Writes the frozen tables to a run. Blocks: call it without the gate, and one at a time.</summary>
+    /// <summary>
+    /// Writes the images to files, and the frozen tables to a run. Blocks: call it without the gate, and one at a time.
+    /// </summary>
     /// <param name="oldestInTable">Tells under the gate from when the active table has versions.</param>
     /// <param name="freedBytes">The log that a checkpoint deletes afterwards; zero for another flush.</param>
     /// <exception cref="DiskFullException">The run does not fit.</exception>
     public void Flush(Func<Timestamp> oldestInTable, long freedBytes)
     {
         Debug.Assert(!directory.Gate.IsHeldByCurrentThread);
+        FlushImages(freedBytes);
         if (Layers.Frozen is [])
             return;
         var room = directory.Room.ForFlush(freedBytes);
@@ -131,11 +134,11 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
             ? BeginMergeOfRuns(room, usesReserve: true, oldestInTable) ?? BeginRewrite(garbage, room, oldestInTable)
             : BeginRewrite(garbage, room, oldestInTable) ?? BeginMergeOfRuns(room, usesReserve: false, oldestInTable);
 
-    /// <summary>The runs without the frozen tables, for a checkpoint whose log has those. Takes the gate.</summary>
+    /// <summary>The runs on disk, for a checkpoint whose log has the tables and images. Takes the gate.</summary>
     public (RunManifest Manifest, int Replacements) CaptureRuns()
     {
         lock (directory.Gate)
-            return (new(Threshold, Layers.Runs), _replacements);
+            return (new(Threshold, WithoutImages(Layers.Runs)), _replacements);
     }
 
     /// <summary>What a checkpoint stores. Takes the gate.</summary>
@@ -214,5 +217,6 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
         var old = _hold;
         (_hold, Layers) = (directory.Hold(layers.Runs), layers);
         old.Dispose();
+        ImageBytes = layers.Runs.Sum(run => run.Files.Sum(file => file.Image?.Length ?? 0));
     }
 }

@@ -33,10 +33,11 @@ internal sealed partial class VersionStore(EmptyIntervals emptyIntervals) : IDis
 
     public long PayloadBytes => Table.PayloadBytes + (Stack?.Layers.Summary.Payload ?? 0);
 
-    /// <summary>The memory of the tables.</summary>
-    public long AllocatedBytes => Sum(table => table.AllocatedBytes, _ => 0);
+    /// <summary>The memory of the tables, and of the files that wait for a flush.</summary>
+    public long AllocatedBytes => Sum(table => table.AllocatedBytes, _ => 0) + (Stack?.ImageBytes ?? 0);
 
-    public long FlushableBytes => Sum(table => table.Versions == 0 ? 0 : table.AllocatedBytes, _ => 0);
+    public long FlushableBytes =>
+        Sum(table => table.Versions == 0 ? 0 : table.AllocatedBytes, _ => 0) + (Stack?.ImageBytes ?? 0);
 
     public long RunBytes => Sum(_ => 0, run => run.Bytes);
 
@@ -63,6 +64,19 @@ internal sealed partial class VersionStore(EmptyIntervals emptyIntervals) : IDis
         var next = old.Versions == 0 ? old : old.NewSuccessor();
         Stack.Add(next == old ? [] : [old], [], mayCollect || RunFaults.NewestThreshold ? GcThreshold : Timestamp.Zero);
         Table = next;
+    }
+
+    /// <summary>Adds the versions of a file that is in memory. Without layers, the table takes them one by one.</summary>
+    public void Add(RunFile file)
+    {
+        if (!HasLayers)
+        {
+            RunImage.Apply(file, Table);
+            return;
+        }
+
+        Stack.AddImage(file);
+        Table.EmptyIntervals.Clear();
     }
 
     /// <summary>Writes the frozen tables to a run. Blocks: call it without the gate, and one at a time.</summary>

@@ -94,13 +94,20 @@ internal sealed class DiskReplica
     /// <summary>Appends and applies a record.</summary>
     public WalRecord Log(byte type, ulong at, Action<ArrayBufferWriter<byte>> encode)
     {
+        var record = Append(type, at, encode);
+        Acceptor.CommitAndApply(record.Lsn);
+        return record;
+    }
+
+    /// <summary>Appends a record that is not applied yet.</summary>
+    public WalRecord Append(byte type, ulong at, Action<ArrayBufferWriter<byte>> encode)
+    {
         var payload = new ArrayBufferWriter<byte>();
         encode(payload);
         var record = new WalRecord(type, 0, Epoch, Replica.Log.LastLsn.Next, new(at), payload.WrittenMemory);
         using var batch = new WalBatch();
         batch.Add(type, 0, Epoch, record.Lsn, record.Timestamp, payload.WrittenSpan);
         Replica.Log.Append(batch);
-        Acceptor.CommitAndApply(record.Lsn);
         return record;
     }
 

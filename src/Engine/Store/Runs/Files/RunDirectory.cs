@@ -142,6 +142,13 @@ internal sealed class RunDirectory : IDisposable
         }
     }
 
+    /// <summary>A number for a <see cref="RunImage"/>. No file on disk ever gets it.</summary>
+    public long NextImageId()
+    {
+        lock (_lock)
+            return ++_lastId;
+    }
+
     public RunFile Link(RunDirectory from, RunFile file, RunHold hold)
     {
         lock (_changing)
@@ -276,6 +283,8 @@ internal sealed class RunDirectory : IDisposable
 
     private byte[] ReadOnce(RunFile file, BlockHandle handle)
     {
+        if (file.Image is { } image)
+            return handle.ReadFrom(image);
         using var open = Storage.OpenFiles.Use(Serial, file.Id, () => _files.OpenRead(PathOf(file.Id)));
         if (_isClosed)
             Storage.OpenFiles.Close(Serial, file.Id);

@@ -60,6 +60,22 @@ internal sealed class RunWriter(RunDirectory directory) : IDisposable
     public void Add(ReadOnlySpan<byte> key, in MvccVersion version) =>
         Add(key, version.Timestamp, version.IsTombstone, version.ExpiresAt, version.Value.Span);
 
+    /// <summary>Writes a file that is in memory as the next one, under a new number.</summary>
+    public void Copy(RunFile file)
+    {
+        try
+        {
+            EndFile();
+            (var id, _file) = directory.Create(_hold);
+            Write(file.Image!.Bytes);
+            Close(file with { Id = id, Image = null });
+        }
+        catch (WalIOException exception) when (!Descriptors.IsLack(exception))
+        {
+            throw directory.Break(exception);
+        }
+    }
+
     /// <summary>
     /// Takes over a file of another replica on this node, under a new name. It belongs to no run yet.
     /// </summary>
@@ -93,9 +109,13 @@ internal sealed class RunWriter(RunDirectory directory) : IDisposable
 
     private void EndFile()
     {
-        if (_writer is null)
-            return;
-        _files.Add(_writer.Finish());
+        if (_writer is not null)
+            Close(_writer.Finish());
+    }
+
+    private void Close(RunFile file)
+    {
+        _files.Add(file);
         WriteBuffer();
         if (!RunFaults.UnsyncedRun)
             _file!.Sync();

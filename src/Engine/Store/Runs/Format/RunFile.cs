@@ -24,6 +24,9 @@ internal sealed record RunFile(
     int Versions
 )
 {
+    /// <summary>Its bytes, if it is not on disk yet.</summary>
+    public RunImage? Image { get; init; }
+
     public long Bytes => Root.Offset + Root.StoredBytes + RunFooter.Bytes;
 
     public static RunFile Decode(PayloadReader from) =>
