@@ -114,6 +114,8 @@ public sealed class LoggedFileTests
     public void Repeated_files_do_not_pile_up_until_writes_wait()
     {
         var replica = new DiskReplica(new());
+        Log(replica, 0, 20);
+        replica.Checkpoint();
         for (var count = 0; count <= MergePolicy.MaxRuns; count++)
             Log(replica, 0, 20);
         Assert.True(replica.Replica.HasTooManyRuns);
