@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
+using System.Text;
 using GrainDb.Providers.Storage;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Linq;
@@ -98,6 +99,61 @@ public sealed class WorkingStateTests(Hosts hosts)
         Assert.Matches($"is not stored.*Cached.{member}.*JsonIgnore", refusal.Message);
         state.State = new Cached().Fill("Ignored");
         await storage.WriteStateAsync("cached", grain, state, Token);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void A_collection_that_no_read_can_create_comes_back_with_its_items(bool isOld)
+    {
+        var read = Ours.Decode<Views>((isOld ? Orleans : Ours).Encode(new Views().Fill()))!;
+
+        Assert.Equal([2, 4], read.Even);
+        Assert.Equal(["a"], read.Keys);
+        Assert.Equal(1, read.Frozen!["a"]);
+    }
+
+    [Fact]
+    public async Task A_state_opens_without_an_object_that_Orleans_refuses_and_is_not_written_with_one()
+    {
+        var storage = (GrainDbGrainStorage)hosts[Way.OwnNode].GetRequiredService<IGrainStorage>();
+        var state = new Views().Fill().Holding(new Summary());
+        var old = Orleans.Encode(state);
+
+        var read = Ours.Decode<Views>(old)!;
+
+        Assert.Equal((null, 2), (read.Anything, read.Even.Count()));
+        await Assert.ThrowsAsync<OrleansException>(() =>
+            storage.WriteStateAsync("views", GrainId.Create("slot", NewName()), new GrainState<Views>(state), Token)
+        );
+    }
+
+    [Fact]
+    public void A_state_with_a_renamed_class_does_not_open_without_its_value()
+    {
+        var json = Encoding.UTF8.GetString(Ours.Encode(new Views().Fill().Holding(new Dog())).Bytes.Span);
+        var renamed = Encoding.UTF8.GetBytes(json.Replace("+Dog", "+Hound", StringComparison.Ordinal));
+
+        Assert.Throws<JsonSerializationException>(() => Ours.Decode<Views>(new(renamed, "application/json")));
+    }
+
+    [Fact]
+    public void An_immutable_stack_keeps_its_order_and_memory_its_items()
+    {
+        var state = new Buffers
+        {
+            Undo = [1, 2],
+            Redo = ImmutableStack.Create(3, 4),
+            Bytes = new byte[] { 5, 6, 7 }.AsMemory(1),
+        };
+        state.Samples = new([8]);
+        var stored = Ours.Encode(state);
+
+        var read = Ours.Decode<Buffers>(stored)!;
+
+        Assert.Equal((2, 4), (read.Undo.Peek(), read.Redo.Peek()));
+        Assert.Equal([6, 7], read.Bytes.ToArray());
+        Assert.Equal([8], read.Samples!.Value.ToArray());
+        Assert.True(Orleans.Decode<Buffers>(stored)!.Bytes.IsEmpty);
+        Assert.Equal(2, Ours.Decode<Buffers>(Orleans.Encode(state))!.Undo.Peek());
     }
 
     private static StateFormat FormatOf(IServiceProvider silo) =>
@@ -216,6 +272,55 @@ public sealed class WorkingStateTests(Hosts hosts)
             };
             return this;
         }
+    }
+
+    [GenerateSerializer]
+    public sealed class Views
+    {
+        [Id(0)]
+        public IEnumerable<int> Even { get; private set; } = [];
+
+        [Id(1)]
+        public IReadOnlyCollection<string> Keys { get; private set; } = [];
+
+        [Id(2)]
+        public IReadOnlyDictionary<string, int>? Frozen { get; private set; }
+
+        [Id(3)]
+        public object? Anything { get; private set; }
+
+        public Views Fill()
+        {
+            var pairs = new Dictionary<string, int> { ["a"] = 1 };
+            (Even, Keys, Frozen) = (
+                Enumerable.Range(1, 4).Where(int.IsEvenInteger),
+                pairs.Keys,
+                pairs.ToFrozenDictionary()
+            );
+            return this;
+        }
+
+        public Views Holding(object value)
+        {
+            Anything = value;
+            return this;
+        }
+    }
+
+    [GenerateSerializer]
+    public sealed class Buffers
+    {
+        [Id(0)]
+        public ImmutableStack<int> Undo { get; set; } = [];
+
+        [Id(1)]
+        public IImmutableStack<int> Redo { get; set; } = [];
+
+        [Id(2)]
+        public ReadOnlyMemory<byte> Bytes { get; set; }
+
+        [Id(3)]
+        public Memory<int>? Samples { get; set; }
     }
 
     /// <summary>Picks the subclass at a read. No object has just the base class, so it never has to write.</summary>

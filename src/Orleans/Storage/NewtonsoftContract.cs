@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Client.Core.Members;
+using GrainDb.Client.Core.Queries;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 
@@ -55,6 +56,16 @@ internal sealed class NewtonsoftContract : MemberContract
 
     /// <summary>Whether it is a <c>JToken</c>, in which <c>$id</c> and <c>$ref</c> are data.</summary>
     public bool IsPlainJson => _contract is JsonLinqContract;
+
+    public bool IsCollection => Kind is ContractKind.List or ContractKind.Dictionary;
+
+    /// <summary>Whether it is a collection that a read can create.</summary>
+    public bool CanCreateEmpty() =>
+        IsCollection
+        && ValueShape.Try(() =>
+            JsonConvert.DeserializeObject(Kind == ContractKind.List ? "[]" : "{}", Type, _types.Settings)
+        )
+            is not null;
 
     public override string Rewrite(ReadOnlySpan<byte> json) =>
         JsonConvert.SerializeObject(

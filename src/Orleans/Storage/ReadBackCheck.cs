@@ -33,7 +33,7 @@ internal sealed partial class ReadBackCheck(StateFormat states, ILogger logger)
         T? restored;
         try
         {
-            restored = states.Decode<T>(value);
+            restored = states.Own is { } own ? own.ReadWhole<T>(value.Bytes) : states.Decode<T>(value);
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {

@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -81,22 +80,6 @@ internal sealed class StateContracts : IContractResolver
         }
     }
 
-    /// <summary>A stack is written from its top, and its constructor pushes the first item first.</summary>
-    private static void KeepOrder(JsonArrayContract contract)
-    {
-        var type = contract.UnderlyingType;
-        var kind = type.IsGenericType ? type.GetGenericTypeDefinition() : null;
-        if (kind != typeof(Stack<>) && kind != typeof(ConcurrentStack<>))
-            return;
-        var create = type.GetConstructor([typeof(IEnumerable<>).MakeGenericType(type.GenericTypeArguments)])!;
-        contract.HasParameterizedCreator = true;
-        contract.OverrideCreator = arguments =>
-        {
-            ArrayList.Adapter((IList)arguments[0]!).Reverse();
-            return create.Invoke(arguments);
-        };
-    }
-
     private JsonContract Create(Type type)
     {
         Interlocked.Increment(ref _count);
@@ -106,7 +89,7 @@ internal sealed class StateContracts : IContractResolver
         switch (contract)
         {
             case JsonArrayContract list:
-                KeepOrder(list);
+                DotNetCollections.KeepOrder(list);
                 break;
             case JsonDictionaryContract { DefaultCreator: null }:
                 contract.IsReference = false; // Newtonsoft.Json cannot read an immutable dictionary that has an $id
@@ -118,6 +101,8 @@ internal sealed class StateContracts : IContractResolver
                     member.DefaultValueHandling ??= _silo.DefaultValueHandling;
                 }
 
+                break;
+            case JsonObjectContract members when DotNetCollections.TryStoreItems(members):
                 break;
             case JsonObjectContract members:
                 Extend(members, Nullable.GetUnderlyingType(type) ?? type);

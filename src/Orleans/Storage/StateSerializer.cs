@@ -62,7 +62,24 @@ internal sealed class StateSerializer : JsonGrainStorageSerializer, IGrainStorag
         return SharedObjects.AreIn(json.ToMemory().Span) ? new(Arrange(json, typeof(T), ArrangedFor.Storage)) : json;
     }
 
-    T IGrainStorageSerializer.Deserialize<T>(BinaryData input)
+    /// <summary>Reads a state that is about to be stored, and fails where a later read would skip a value.</summary>
+    public T ReadWhole<T>(ReadOnlyMemory<byte> json) => Read<T>(new(json), maySkip: false);
+
+    T IGrainStorageSerializer.Deserialize<T>(BinaryData input) => Read<T>(input, maySkip: true);
+
+    private T Read<T>(BinaryData input, bool maySkip)
+    {
+        try
+        {
+            return ReadWithSharedObjects<T>(input);
+        }
+        catch (JsonException) when (UncreatableValues.TryMend(input, typeof(T), _types, maySkip) is { } mended)
+        {
+            return ReadWithSharedObjects<T>(new(mended));
+        }
+    }
+
+    private T ReadWithSharedObjects<T>(BinaryData input)
     {
         var json = input.ToMemory();
         if (!SharedObjects.AreIn(json.Span))
