@@ -14,7 +14,8 @@ public sealed class GrainDbEventStorageOptions()
     public int SnapshotEvery { get; set; } = 1000;
 
     /// <summary>
-    /// Grains ignore the snapshots of any other version. Change it when the same events must give another state.
+    /// Grains ignore the snapshots of any other version. A change of the code that applies events has that
+    /// effect by itself, so change this only for what lies outside that code, such as a library or a setting.
     /// </summary>
     public int SnapshotVersion { get; set; }
 

@@ -54,7 +54,7 @@ internal sealed class EventStorage : ILogViewAdaptorFactory, ILifecycleParticipa
         where TLogEntry : class
     {
         var journal = new Journal(_format.Table, services.GrainId);
-        var snapshots = new Snapshots<TLogView>(journal, _format, _options, _logger);
+        var snapshots = new Snapshots<TLogView>(journal, _format, _options, HashOfCode, _logger);
         var view = new ConfirmedView<TLogView, TLogEntry>(journal, snapshots, _format, TryApply)
         {
             OldLog = new(
@@ -67,6 +67,8 @@ internal sealed class EventStorage : ILogViewAdaptorFactory, ILifecycleParticipa
         };
         var attempts = new Attempts(_current.GrainContext, hostGrain, services, _logger, _stopping);
         return new EventAdaptor<TLogView, TLogEntry>(hostGrain, initialState, services, view, attempts);
+
+        string HashOfCode() => ApplyingCode.HashOf(hostGrain.GetType(), typeof(TLogView), typeof(TLogEntry));
 
         // As with Orleans' own providers, an event counts even if the grain's code throws at it.
         bool TryApply(TLogView state, TLogEntry entry)

@@ -14,6 +14,7 @@ internal sealed class Snapshots<TView>(
     Journal journal,
     StateFormat format,
     GrainDbEventStorageOptions options,
+    Func<string> hashOfCode,
     ILogger logger
 )
     where TView : class
@@ -21,6 +22,7 @@ internal sealed class Snapshots<TView>(
     private const string Events = "events";
     private const string Version = "version";
     private const string Shape = "shape";
+    private const string Code = "code";
 
     /// <summary>The events of the last snapshot that was read, written or skipped.</summary>
     private int _lastCount;
@@ -39,7 +41,7 @@ internal sealed class Snapshots<TView>(
             return null;
         try
         {
-            if (NumberOf(value, Version) != options.SnapshotVersion)
+            if (NumberOf(value, Version) != options.SnapshotVersion || value.Parameter(Code) != hashOfCode())
                 return null;
             var state = format.Decode<TView>(value) ?? throw new InvalidDataException("It is null.");
             if (value.Parameter(Shape) != StateShape.HashOf(state))
@@ -90,6 +92,7 @@ internal sealed class Snapshots<TView>(
                         .With(Append.Parameter, head.End.AppendId)
                         .With(Version, options.SnapshotVersion)
                         .With(Shape, StateShape.HashOf(state))
+                        .With(Code, hashOfCode())
                 );
         }
         catch (Exception exception)

@@ -29,6 +29,7 @@ public sealed class SnapshotTests(EventSilos silos)
             Changed("version=0", "version=1"),
             Changed("shape=", "shape=0"),
             Changed("shape=", "none="),
+            Changed("code=", "code=0"),
             sound.Text,
         ];
         foreach (var snapshot in doubtful)
