@@ -9,7 +9,15 @@ public sealed partial class Keyspace<T>
     /// <summary>Begins a query. It sees only the values that are JSON.</summary>
     /// <param name="prefix">Only keys that begin with this; by default all.</param>
     public Query<T> Query(Key prefix = default) =>
-        new(new(new(prefix.Bytes, Suffix: ""), Format.Shape, ReadMatchesAsync, new(ListMatchesAsync, GetMatchAsync)));
+        new(
+            new(
+                new(prefix.Bytes, Suffix: ""),
+                Format.Shape,
+                ReadMatchesAsync,
+                new(ListMatchesAsync, GetMatchAsync),
+                new(Backend, Name, entry => (entry.Key.Quoted, entry.Value))
+            )
+        );
 
 #pragma warning disable RS0026, RS0027 // Overloads with optional parameters: their fourth parameters tell them apart.
     /// <summary>Creates an index unless it exists, and waits until it is built, however long that takes.</summary>

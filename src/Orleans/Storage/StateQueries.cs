@@ -32,7 +32,8 @@ internal sealed class StateQueries(
                 keys,
                 ShapeOf<TState>(),
                 (text, token) => ReadMatchesAsync(text, ToState, token),
-                new((text, token) => ReadMatchesAsync(text, KeyOf, token), GetMatchAsync)
+                new((text, token) => ReadMatchesAsync(text, KeyOf, token), GetMatchAsync),
+                new(this, keyspace: "", found => ($"the grain {found.Id}", found.State))
             )
         );
 

@@ -68,6 +68,32 @@ public sealed class SpellingTests(Hosts hosts)
         }
     }
 
+    /// <summary>C prints a double with 17 digits, and many programs widen a float before they print it.</summary>
+    [Theory, MemberData(nameof(Forms))]
+    public async Task More_digits_than_a_type_has_are_compared_as_a_read_rounds_them(Form form)
+    {
+        await using var shelf = new Shelf<Measure>(hosts, form);
+        string[] numbers = ["0.1", "0.10000000000000001", "0.10000000000000002", "0.099999999999999999", "-0.1"];
+        foreach (var number in numbers.Concat(["0.10000000149011612", "0.09999999", "0.100000009", "-0.100000001"]))
+            await shelf.PutJsonAsync($$"""{"wide":{{number}},"narrow":{{number}}}""");
+#pragma warning disable S1244 // Equality is what the test is about.
+        foreach (var isIndexed in (bool[])[false, true])
+        {
+            Assert.Equal(isIndexed, await shelf.CheckAsync(m => m.Wide == 0.1));
+            Assert.Equal(isIndexed, await shelf.CheckAsync(m => m.Wide > 0.1));
+            Assert.Equal(isIndexed, await shelf.CheckAsync(m => m.Wide >= 0.1));
+            Assert.Equal(isIndexed, await shelf.CheckAsync(m => m.Narrow <= 0.1f));
+            Assert.Equal(isIndexed, await shelf.CheckAsync(m => m.Narrow < -0.1f));
+            Assert.Equal(isIndexed, await shelf.CheckAsync(m => new[] { -0.1f, 0, 0.1f }.Contains(m.Narrow)));
+            await shelf.CheckAsync(m => m.Narrow != 0.1f);
+            if (isIndexed)
+                return;
+            await shelf.IndexAsync(m => m.Wide);
+            await shelf.IndexAsync(m => m.Narrow);
+        }
+#pragma warning restore S1244
+    }
+
     [Fact]
     public async Task A_list_by_an_index_passes_no_entries_of_the_other_type()
     {
@@ -405,4 +431,6 @@ public sealed class SpellingTests(Hosts hosts)
 
         public Dictionary<DateTimeOffset, int> Hours { get; init; } = [];
     }
+
+    public sealed record Measure(double Wide, float Narrow);
 }

@@ -10,6 +10,9 @@ internal static class Conditions
     /// <summary>The database takes so many values in one <c>in</c>.</summary>
     private const int MaxListValues = 1_000;
 
+    /// <summary>An interval for each rounded number takes one of a query's 256 conditions.</summary>
+    private const int MaxIntervals = 64;
+
     /// <summary>Joins conditions in one flat list, because their levels are limited.</summary>
     public static JsonObject Join(string word, params IEnumerable<JsonNode> conditions)
     {
@@ -100,10 +103,17 @@ internal static class Conditions
             return keys.In(place, [.. values]);
         if (place.Shape.IdParts is [var telling, .. var others])
             return InIds(place, [.. values], place.IdPart(telling), Array.ConvertAll(others, place.IdPart));
-        return InForms(
-            FieldOf(place),
-            values.Where(value => CanHave(place, value)).SelectMany(value => place.Scalars.FormsOf(value, place.Source))
-        );
+        var (possible, forms) = (values.Where(value => CanHave(place, value)).ToList(), new List<JsonNode?>());
+        var intervals = new List<JsonObject>();
+        foreach (var value in possible)
+        {
+            if (possible.Count <= MaxIntervals && place.Scalars.RoundedTo(value, place.Source) is var (lowest, highest))
+                intervals.Add(With(Test(place, "gte", lowest), "lte", highest));
+            else
+                forms.AddRange(place.Scalars.FormsOf(value, place.Source));
+        }
+
+        return Join("or", [InForms(FieldOf(place), forms), .. intervals]);
     }
 
     public static JsonObject InForms(JsonObject field, IEnumerable<JsonNode?> forms) =>
@@ -119,6 +129,8 @@ internal static class Conditions
     {
         if (place.Scalars.WriteBound(value, place.Source) is not { } bound)
             return Constant(holds: false);
+        if (place.Scalars.RoundedTo(value, place.Source) is var (lowest, highest))
+            bound = word is "lt" or "gte" ? lowest : highest;
         word = (place.Scalars.RoundingOf(value), word[0]) switch
         {
             (0, _) => word,

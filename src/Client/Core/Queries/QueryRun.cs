@@ -10,11 +10,13 @@ namespace GrainDb.Client.Core.Queries;
 /// <param name="shape">Of the values; null if they are not typed JSON.</param>
 /// <param name="read">Asks the database for one page.</param>
 /// <param name="keys">Only <see cref="PageAtAsync"/> needs it.</param>
+/// <param name="check">Only typed values need it.</param>
 internal sealed class QueryRun<TItem>(
     QueryText text,
     ValueShape? shape,
     Func<QueryText, CancellationToken, Task<FoundPage<TItem>>> read,
-    KeyReads<TItem>? keys = null
+    KeyReads<TItem>? keys = null,
+    ComputedCheck<TItem>? check = null
 ) : IAsyncEnumerable<TItem>
 {
     private const int PageSize = 1000;
@@ -26,7 +28,7 @@ internal sealed class QueryRun<TItem>(
 
     public QueryRun<TItem> Where(LambdaExpression condition) =>
         With(
-            text.And(QueryTranslator.ToCondition(condition, shape)) with
+            text.Using(computed => text.And(QueryTranslator.ToCondition(condition, shape, computed))) with
             {
                 WhereLambdas = [.. text.WhereLambdas, condition],
             }
@@ -211,21 +213,20 @@ internal sealed class QueryRun<TItem>(
             ),
         };
 
-    private QueryRun<TItem> With(QueryText changed) => new(changed, shape, read, keys);
+    private QueryRun<TItem> With(QueryText changed) => new(changed, shape, read, keys, check);
 
     private QueryRun<TItem> Order(QueryText before, LambdaExpression member, bool isDescending) =>
         With(
-            before.ThenBy(OrderFields.Of(StoredPlaces.KeyOf(member, shape)), isDescending) with
+            before.Using(computed =>
+                before.ThenBy(OrderFields.Of(StoredPlaces.KeyOf(member, shape, computed)), isDescending)
+            ) with
             {
                 OrderLambdas = [.. before.OrderLambdas, member],
             }
         );
 
     private QueryText Summing(LambdaExpression number) =>
-        text with
-        {
-            Sum = StoredPlaces.SumOf(number, shape, out _).ToJsonString(),
-        };
+        text.Using(computed => text with { Sum = StoredPlaces.SumOf(number, shape, out _, computed).ToJsonString() });
 
     /// <summary>Two stored values can be read as one key.</summary>
     private async Task<IReadOnlyDictionary<TKey, TFigure>> GroupAsync<TKey, TFigure>(
@@ -235,13 +236,15 @@ internal sealed class QueryRun<TItem>(
         CancellationToken cancellationToken
     )
     {
-        var (place, fallback) = StoredPlaces.GroupOf(key, shape);
+        var computed = new List<ComputedMember>(asked.Computed);
+        var (place, fallback) = StoredPlaces.GroupOf(key, shape, computed);
         if (
             !typeof(TKey).IsAssignableFrom(place.Shape.Plain)
             || (place.Shape is PartShape && place.Reading != StoredPlace.Counted)
         )
             throw Expressions.Refuse(key.Body, "group by a member of your own class, without a conversion");
-        var groups = await AddPagesAsync(asked with { GroupBy = place.ToField().ToJsonString() }, cancellationToken);
+        asked = asked with { GroupBy = place.ToField().ToJsonString(), Computed = [.. computed] };
+        var groups = await AddPagesAsync(asked, cancellationToken);
         return new GroupTable<TKey, TFigure>(
             groups
                 .GroupBy(group => KeyOf<TKey>(group, place, fallback, key))
@@ -251,7 +254,18 @@ internal sealed class QueryRun<TItem>(
 
     /// <summary>Every page must be read through this, because <see cref="QueryText.Where"/> is not complete.</summary>
     private Task<FoundPage<TItem>> ReadAsync(QueryText asked, CancellationToken cancellationToken) =>
-        TypedPages.ReadAsync(asked, shape, read, cancellationToken);
+        ReadAsync(asked, read, cancellationToken);
+
+    private async Task<FoundPage<TRow>> ReadAsync<TRow>(
+        QueryText asked,
+        Func<QueryText, CancellationToken, Task<FoundPage<TRow>>> rows,
+        CancellationToken cancellationToken
+    )
+    {
+        if (asked is { Cursor: null, Computed: [_, ..] } && check is not null)
+            await check.RequireStoredAsync(asked, lacking => ReadAsync(lacking, cancellationToken));
+        return await TypedPages.ReadAsync(asked, shape, rows, cancellationToken);
+    }
 
     private async Task<FoundPage<ReadOnlyMemory<byte>>> ListKeysAsync(
         int offset,
@@ -264,7 +278,7 @@ internal sealed class QueryRun<TItem>(
         while (true)
         {
             next = next with { Limit = (int)Math.Min((long)offset + limit - passed, MaxLimit) };
-            var page = await TypedPages.ReadAsync(next, shape, keys!.ListAsync, cancellationToken);
+            var page = await ReadAsync(next, keys!.ListAsync, cancellationToken);
             kept.AddRange(page.Items.Skip((int)Math.Max(0, offset - passed)));
             passed += page.Items.Count;
             examined += page.Examined;

@@ -32,6 +32,9 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
     /// <summary>The same for each field of <see cref="Order"/>.</summary>
     public LambdaExpression[] OrderLambdas { get; init; } = [];
 
+    /// <summary>The computed members that its lambdas use.</summary>
+    public ComputedMember[] Computed { get; init; } = [];
+
     public string? AsOf { get; init; }
 
     /// <summary>Whether a class reads the values, so that the database must read them as leniently.</summary>
@@ -48,6 +51,13 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
                 Where is null ? condition : Conditions.Join("and", JsonNode.Parse(Where)!, condition)
             ).ToJsonString(),
         };
+
+    /// <summary>Applies the translation of a lambda, which notes its computed members in the list.</summary>
+    public QueryText Using(Func<List<ComputedMember>, QueryText> change)
+    {
+        var computed = new List<ComputedMember>(Computed);
+        return change(computed) with { Computed = [.. computed] };
+    }
 
     public QueryText ThenBy(JsonObject field, bool isDescending)
     {

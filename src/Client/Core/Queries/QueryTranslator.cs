@@ -12,8 +12,8 @@ namespace GrainDb.Client.Core.Queries;
 /// </summary>
 internal sealed class QueryTranslator(StoredPlaces places)
 {
-    public static JsonObject ToCondition(LambdaExpression lambda, ValueShape? shape) =>
-        new QueryTranslator(StoredPlaces.Of(lambda, shape, Use.Condition)).Translate(lambda.Body);
+    public static JsonObject ToCondition(LambdaExpression lambda, ValueShape? shape, List<ComputedMember> computed) =>
+        new QueryTranslator(StoredPlaces.Of(lambda, shape, Use.Condition, computed)).Translate(lambda.Body);
 
     /// <summary>
     /// For such a type, <c>==</c> asks whether both are one object, which after a read they never are.

@@ -164,6 +164,20 @@ internal sealed class ScalarForm
         );
     }
 
+    /// <summary>The stored numbers that a read rounds to a constant; null if it needs no rounding.</summary>
+    public (JsonNode Lowest, JsonNode Highest)? RoundedTo(object? constant, Expression source)
+    {
+        if (!IsNumber || (_type != typeof(float) && _type != typeof(double)) || constant is not (float or double))
+            return null;
+
+        // A converter may store another number than the constant.
+        var own = Convert.ChangeType(constant, _type, CultureInfo.InvariantCulture);
+        var written = Write(constant, source)?.ToJsonString();
+        return own.Equals(ValueShape.Try(() => Convert.ChangeType(written, _type, CultureInfo.InvariantCulture)))
+            ? Roundings.Around(own)
+            : null;
+    }
+
     /// <summary>Whether a converter stores a time as an earlier one (below zero), or as a later one.</summary>
     public int RoundingOf(object? constant) =>
         IsInstant

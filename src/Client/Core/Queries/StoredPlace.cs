@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Globalization;
 using System.Linq.Expressions;
+using System.Reflection;
 using System.Text.Json.Nodes;
 using GrainDb.Shared;
 
@@ -46,6 +47,15 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     /// <summary>Of a pair of a dictionary: the shape of its key. <see cref="Shape"/> is that of its value.</summary>
     public ValueShape? PairKey { get; init; }
 
+    /// <summary>The collection in whose elements the path begins; null if it begins at the stored value.</summary>
+    public StoredPlace? List { get; private init; }
+
+    /// <summary>The values that an object has here after a read: one, none, or one for each element.</summary>
+    public Func<object, IEnumerable<object?>> ValuesIn { get; private init; } = whole => [whole];
+
+    /// <summary>Gets each computed member that a place below this one names.</summary>
+    public List<ComputedMember>? Computed { get; init; }
+
     public ScalarForm Scalars => Shape.Scalars;
 
     public StoredItems Items =>
@@ -88,7 +98,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         var step =
             PathSyntax.IsPlainName(member.Name) && !member.HasTwin ? $".{member.Name}" : PathSyntax.Quote(member.Name);
         var blank = member.Get is null ? null : Read("{}") ?? Read(SampleWithout(member.Name));
-        return Below(
+        var place = Below(
             access,
             step,
             member.Shape,
@@ -99,6 +109,9 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             Unset = [.. Missing.Select((_, before) => Unset.ElementAtOrDefault(before) ?? []), member.Unset],
             ReadInOwner = json => Get(Read($"{{{JsonValue.Create(member.Name).ToJsonString()}:{json}}}")),
         };
+        if (member.Get is null && access.Member is PropertyInfo { SetMethod: null } property && Shape.HasParts)
+            NoteComputed(place, property);
+        return place;
 
         // If the classes disagree, the default of the type is at least what a serializer leaves out.
         object? OfSubclasses() =>
@@ -168,10 +181,19 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         new(Source, Items.Values, Document, Use)
         {
             PairKey = Items.Keys is { } keys ? new PartShape(keys, key => NameOf(key)) : null,
+            List = this,
+            ValuesIn = whole => ValuesIn(whole).SelectMany(list => ItemsOf(list) ?? []),
+            Computed = Computed,
         };
 
     public StoredPlace PartOfPair(bool isKey) =>
-        Below(Source, isKey ? "[0]" : "[1]", isKey ? PairKey! : Shape, _ => null, lacking: null);
+        Below(
+            Source,
+            isKey ? "[0]" : "[1]",
+            isKey ? PairKey! : Shape,
+            pair => Expressions.PropertyOf(pair, isKey ? "Key" : "Value"),
+            lacking: null
+        );
 
     /// <summary>Every element, by <c>[*]</c>.</summary>
     public StoredPlace Elements() =>
@@ -385,7 +407,24 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             Unset = Unset,
             HasGuidKeys = HasGuidKeys,
             Missing = [.. Missing.Select(owner => owner is null ? null : ValueShape.Try(() => get(owner))), lacking],
+            List = List,
+            ValuesIn = whole => ValuesIn(whole).OfType<object>().Select(owner => ValueShape.Try(() => get(owner))),
+            Computed = Computed,
         };
+
+    /// <summary>An index or a unique rule only takes what is stored, and so promises nothing about a read.</summary>
+    private void NoteComputed(StoredPlace place, PropertyInfo property)
+    {
+        if (Use != Use.IndexField && ComputedMember.AsksClock(property))
+            throw Expressions.Refuse(
+                place.Source,
+                "it depends on the present time, but is stored as it was at the last save; "
+                    + "use the members that it is computed from"
+            );
+        Computed?.Add(
+            new(place, Shape.TryRead("{}") is { } blank ? ValueShape.Try(() => property.GetValue(blank)) : null)
+        );
+    }
 
     private object? Read(string json) => ReadInOwner?.Invoke(json) ?? Shape.TryRead(json);
 

@@ -17,7 +17,13 @@ internal sealed class StoredPlaces
     /// <param name="lambda">Takes a stored value.</param>
     /// <param name="shape">Of that value; null if it is no JSON of a known serializer.</param>
     /// <param name="use">Where the lambda stands.</param>
-    public static StoredPlaces Of(LambdaExpression lambda, ValueShape? shape, Use use)
+    /// <param name="computed">Gets the computed members that the lambda uses.</param>
+    public static StoredPlaces Of(
+        LambdaExpression lambda,
+        ValueShape? shape,
+        Use use,
+        List<ComputedMember>? computed = null
+    )
     {
         ArgumentNullException.ThrowIfNull(lambda);
         return shape is null
@@ -25,23 +31,34 @@ internal sealed class StoredPlaces
                 lambda,
                 $"the values are not JSON of a known serializer; {Advice.WithoutJson(use)}"
             )
-            : new(new() { [lambda.Parameters[0]] = new(lambda.Parameters[0], shape, shape, use) }, use);
+            : new(
+                new() { [lambda.Parameters[0]] = new(lambda.Parameters[0], shape, shape, use) { Computed = computed } },
+                use
+            );
     }
 
     /// <summary>The field of an order.</summary>
-    public static StoredPlace KeyOf(LambdaExpression member, ValueShape? shape)
+    public static StoredPlace KeyOf(LambdaExpression member, ValueShape? shape, List<ComputedMember>? computed = null)
     {
-        var (place, fallback) = Of(member, shape, Use.Order).LocateKey(member.Body);
+        var (place, fallback) = Of(member, shape, Use.Order, computed).LocateKey(member.Body);
         return place.OrElse(fallback);
     }
 
     /// <summary>The field of a group, and the key that <c>??</c> gives to the group of null.</summary>
-    public static (StoredPlace Place, object? Fallback) GroupOf(LambdaExpression key, ValueShape? shape) =>
-        Of(key, shape, Use.Group).LocateKey(key.Body);
+    public static (StoredPlace Place, object? Fallback) GroupOf(
+        LambdaExpression key,
+        ValueShape? shape,
+        List<ComputedMember> computed
+    ) => Of(key, shape, Use.Group, computed).LocateKey(key.Body);
 
-    public static JsonObject SumOf(LambdaExpression member, ValueShape? shape, out bool replacesNull)
+    public static JsonObject SumOf(
+        LambdaExpression member,
+        ValueShape? shape,
+        out bool replacesNull,
+        List<ComputedMember>? computed = null
+    )
     {
-        var places = Of(member, shape, Use.Sum);
+        var places = Of(member, shape, Use.Sum, computed);
         var (place, fallback) = places.LocateField(member.Body, number => places.Locate(WithoutCast(number)));
         if (
             !place.Scalars.IsNumber
