@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using GrainDb.Client.Core;
 using GrainDb.Client.Http;
+using GrainDb.Client.Remote;
 using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
@@ -96,6 +97,7 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
 
     private async Task SendAsync(string operation, Call call, string? context, CancellationToken cancellationToken)
     {
+        HttpBackend.RefuseInDelegate(Transport);
         call.At(Level).With(Call.ContextHeader, context).Named(operation, Keyspace);
         (await Transport.SendAsync(call, cancellationToken)).Require();
     }

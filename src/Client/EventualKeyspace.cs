@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using GrainDb.Client.Core;
 using GrainDb.Client.Http;
+using GrainDb.Client.Remote;
 using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
@@ -58,20 +59,18 @@ public sealed class EventualKeyspace<T>
         string? context,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => (await SendAsync("put", Put(key, _format.Write(key, value), context, ttl), cancellationToken)).Require();
+    ) => await WriteAsync("put", Put(key, _format.Write(key, value), context, ttl), cancellationToken);
 
     /// <summary>Deletes the values that a context stands for.</summary>
     /// <param name="key">The key.</param>
     /// <param name="context">Of the last read of the key. Null to delete whatever the nearest replica knows.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public async Task DeleteAsync(Key key, string? context, CancellationToken cancellationToken = default) =>
-        (
-            await SendAsync(
-                "delete",
-                Call.WriteAgain(HttpMethod.Delete, PathOf(key)).With(Call.ContextHeader, context),
-                cancellationToken
-            )
-        ).Require();
+        await WriteAsync(
+            "delete",
+            Call.WriteAgain(HttpMethod.Delete, PathOf(key)).With(Call.ContextHeader, context),
+            cancellationToken
+        );
 
     /// <summary>Reads a key, and deletes the values that it has. What others write at the same time stays.</summary>
     /// <param name="key">The key.</param>
@@ -113,7 +112,7 @@ public sealed class EventualKeyspace<T>
 
         var call = Put(key, merged, found.Context, ttl: null)
             .With(Call.ExpiresAtHeader, found.ExpiresAt?.ToString("O", CultureInfo.InvariantCulture));
-        (await SendAsync("put", call, cancellationToken)).Require();
+        await WriteAsync("put", call, cancellationToken);
         return value;
     }
 
@@ -148,6 +147,12 @@ public sealed class EventualKeyspace<T>
     internal EventualKeyspace<T> Within(TimeSpan timeout) => new(_transport.Within(timeout), Name, _format, _level);
 
     private string PathOf(Key key) => key.PathBelow("/v1/kv", Name);
+
+    private async Task WriteAsync(string operation, Call call, CancellationToken cancellationToken)
+    {
+        HttpBackend.RefuseInDelegate(_transport);
+        (await SendAsync(operation, call, cancellationToken)).Require();
+    }
 
     private Task<Answer> SendAsync(string operation, Call call, CancellationToken cancellationToken) =>
         _transport.SendAsync(call.At(_level).Named(operation, Name).Shareable(), cancellationToken);

@@ -50,7 +50,7 @@ public sealed class GrainDbClient : IDisposable
     internal GrainDbClient(IBackend backend)
     {
         Backend = backend;
-        Sagas = new SagaClient(backend.Sagas);
+        Sagas = new SagaClient(backend);
     }
 
     /// <summary>Business processes over several services.</summary>

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Core.Values;
 
 namespace GrainDb.Client;
@@ -15,9 +16,10 @@ namespace GrainDb.Client;
 /// </summary>
 public sealed class SagaClient
 {
+    private readonly IBackend _client;
     private readonly ISagaBackend _backend;
 
-    internal SagaClient(ISagaBackend backend) => _backend = backend;
+    internal SagaClient(IBackend client) => (_client, _backend) = (client, client.Sagas);
 
     /// <summary>
     /// Stores a version of a definition. Storing the same again changes nothing, so a program can do that at every
@@ -247,9 +249,15 @@ public sealed class SagaClient
         return new(action, Require(step), reason, output);
     }
 
-    private Task<Saga> BeginAsync(string definition, string id, byte[] input, CancellationToken cancellationToken) =>
-        _backend.StartAsync(Require(definition), Require(id), input, cancellationToken);
+    private Task<Saga> BeginAsync(string definition, string id, byte[] input, CancellationToken cancellationToken)
+    {
+        RunningDelegate.Current?.RefuseChange(_client, "a saga");
+        return _backend.StartAsync(Require(definition), Require(id), input, cancellationToken);
+    }
 
-    private Task<Saga> ActAsync(string id, SagaAction action, CancellationToken cancellationToken) =>
-        _backend.ActAsync(Require(id), action, cancellationToken);
+    private Task<Saga> ActAsync(string id, SagaAction action, CancellationToken cancellationToken)
+    {
+        RunningDelegate.Current?.RefuseChange(_client, "a saga");
+        return _backend.ActAsync(Require(id), action, cancellationToken);
+    }
 }

@@ -1,5 +1,6 @@
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Leasing;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Core.Unique;
 using GrainDb.Client.Http;
 
@@ -28,6 +29,16 @@ internal sealed class HttpBackend(Transport transport) : IBackend
     public ILeaseBackend Leases { get; } = new HttpLeases(transport);
 
     public ISagaBackend Sagas { get; } = new HttpSagas(transport);
+
+    /// <summary>
+    /// Call it before a write of an eventual keyspace. The distributed cache passes, because its calls have a transport
+    /// with their own time limit, and a delegate may fill a cache.
+    /// </summary>
+    public static void RefuseInDelegate(Transport writer)
+    {
+        if (RunningDelegate.Current is { Backend: HttpBackend own } running && own.Transport == writer)
+            running.RefuseChange(own, "an eventual keyspace");
+    }
 
     public Task PauseAsync(TimeSpan pause, CancellationToken cancellationToken) =>
         transport.PauseAsync(pause, cancellationToken);

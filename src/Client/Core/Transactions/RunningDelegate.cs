@@ -18,16 +18,32 @@ internal sealed class RunningDelegate(IBackend backend, TransactionCalls calls)
         set => Flowing.Value = value;
     }
 
+    public IBackend Backend => backend;
+
     /// <exception cref="InvalidOperationException">The delegate is one of this client, and has not ended.</exception>
-    public void RefuseWrite(IBackend writer)
-    {
-        if (writer != backend || calls.HasEnded)
-            return;
-        var refusal = new InvalidOperationException(
+    public void RefuseWrite(IBackend writer) =>
+        Refuse(
+            writer,
             "A transaction's delegate has made a write that is no part of the transaction, and would be repeated with "
                 + "each attempt. Write through the delegate's Transaction, as in txn.PutAsync(keyspace, key, value), "
                 + "or move the write before or behind TransactAsync."
         );
+
+    /// <summary>The same for a call that no transaction can have.</summary>
+    /// <param name="caller">The client that makes it.</param>
+    /// <param name="what">Its object, such as "a saga".</param>
+    public void RefuseChange(IBackend caller, string what) =>
+        Refuse(
+            caller,
+            $"A transaction's delegate has changed {what}. That is no part of the transaction, and would take effect "
+                + "in each attempt, also if none commits. Move the call before or behind TransactAsync."
+        );
+
+    private void Refuse(IBackend caller, string message)
+    {
+        if (caller != backend || calls.HasEnded)
+            return;
+        var refusal = new InvalidOperationException(message);
         calls.Fail(refusal); // the delegate may not await the write
         throw refusal;
     }

@@ -71,6 +71,32 @@ public sealed class WritesPastTransactionsTests(Databases databases)
         }
     }
 
+    [Theory]
+    [InlineData(false, "start")]
+    [InlineData(true, "start")]
+    [InlineData(true, "signal")]
+    [InlineData(false, "increment")]
+    [InlineData(false, "put")]
+    public async Task A_change_of_a_saga_or_an_eventual_keyspace_is_refused(bool inSilo, string way)
+    {
+        var db = inSilo ? databases.InSilo : databases.Client;
+
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            db.TransactAsync(_ => ChangeAsync(), null, Ending)
+        );
+
+        Assert.Contains("no part of the transaction", refusal.Message, StringComparison.Ordinal);
+
+        Task ChangeAsync() =>
+            way switch
+            {
+                "start" => db.Sagas.StartAsync("order", "order-1", Ending),
+                "signal" => db.Sagas.SignalAsync("order-1", "paid", Ending),
+                "increment" => db.Counters("views").IncrementAsync(_prefix, cancellationToken: Ending),
+                _ => db.EventualKeyspace<int>("carts").PutAsync(_prefix, 1, context: null, cancellationToken: Ending),
+            };
+    }
+
     /// <summary>The grain is activated by this call, and must not inherit the delegate from its first caller.</summary>
     [Fact]
     public async Task A_grain_that_a_delegate_calls_may_write()
