@@ -59,6 +59,12 @@ public sealed record TransactionWork
     /// </summary>
     [Id(8)]
     internal TransactPart? Part { get; init; }
+
+    /// <summary>
+    /// The rows of an anchor whose part has packed writes; otherwise null. <see cref="Writes"/> then has only the first
+    /// row, which stands for all where any write will do: as the lowest key, and as the trace of a forgotten commit.
+    /// </summary>
+    internal PackedWrites? Packed => Part?.Request.Writes as PackedWrites;
 }
 
 /// <summary>

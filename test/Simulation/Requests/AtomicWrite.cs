@@ -1,6 +1,7 @@
 using GrainDb.Histories;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Simulation.Clients;
 
 namespace GrainDb.Simulation.Requests;
 
@@ -29,16 +30,23 @@ internal sealed class AtomicWrite(Operation[] puts)
     /// <summary>The only put, with its condition.</summary>
     public KeyWrite ToPut() => KeyWrites.Single() with { Condition = puts[0].Condition };
 
-    /// <summary>The puts as a one-request transaction, with their conditions as its checks.</summary>
-    public TransactRequest ToRequest() =>
-        new()
+    /// <summary>
+    /// The puts as a one-request transaction, with their conditions as its checks. Packed writes can check the absence
+    /// of all their keys themselves.
+    /// </summary>
+    public TransactRequest ToRequest()
+    {
+        var writes = PackedPuts.OfEverySecond(
+            KeyWrites.Select(write => new TransactWrite(RequestHistory.Keyspace.Name, write, Increment: null))
+        );
+        if (writes is PackedWrites packed && puts.All(put => put.Condition.Kind == ConditionKind.NotExists))
+            return new() { Writes = packed with { RequiresAbsence = true } };
+        return new()
         {
             Checks = [.. puts.Where(put => put.Condition.Kind != ConditionKind.None).Select(CheckOf)],
-            Writes =
-            [
-                .. KeyWrites.Select(write => new TransactWrite(RequestHistory.Keyspace.Name, write, Increment: null)),
-            ],
+            Writes = writes,
         };
+    }
 
     public override string ToString() =>
         $"{string.Join(", ", puts.Select(put => $"{put.Key} := {put.Value}"))} ({Transaction})";

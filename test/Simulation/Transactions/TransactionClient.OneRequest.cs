@@ -5,6 +5,7 @@ using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Simulation.Clients;
 using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Transactions;
@@ -38,7 +39,7 @@ internal sealed partial class TransactionClient
                         1
                     )),
                 ],
-                Writes = [.. keys.Select(key => Put(key.Key, key.Value))],
+                Writes = PackedPuts.OfEverySecond(keys.Select(key => Put(key.Key, key.Value))),
             }
         );
     }
@@ -69,7 +70,7 @@ internal sealed partial class TransactionClient
                         Version = read.Version,
                     },
                 ],
-                Writes = [.. keys.Select(key => Put(key.Key, key.Value))],
+                Writes = PackedPuts.OfEverySecond(keys.Select(key => Put(key.Key, key.Value))),
             }
         );
     }

@@ -54,7 +54,11 @@ internal static class LetterSizes
     private static long Of(TransactRequest request) =>
         Sum(request.Checks, static check => check.Key.Length + check.Value.Length)
         + Sum(request.Reads, static read => read.Start.Length + (read.End?.Length ?? 0))
-        + Sum(request.Writes, static write => Of(write.Write));
+        + (
+            request.Writes is PackedWrites packed
+                ? packed.Bytes.Length
+                : Sum(request.Writes, static write => Of(write.Write))
+        );
 
     private static long Of(TransactResult? result) =>
         Sum(result?.Reads ?? [], static found => found.Item is { } item ? Of(item) : Sum(found.Rows ?? [], Of));

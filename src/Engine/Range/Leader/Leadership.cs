@@ -200,17 +200,19 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// The same for writes. Deletes are the way out of a full node, so they pass for longer. So does the progress of an
     /// index, which each deletion of entries writes.
     /// </summary>
-    public Failure? CheckMemory(KeyWrite[] writes) =>
-        CheckMemory(
-            Array.TrueForAll(
-                writes,
-                SystemNames.HasEntries(Descriptor.Keyspace)
-                    ? static write => write.Kind == WriteKind.Delete || write.Key.Span[0] < IndexLayout.EntryMark
-                    : static write => write.Kind == WriteKind.Delete
-            )
-                ? MemoryLevel.Overfull
-                : MemoryLevel.Full
-        );
+    public Failure? CheckMemory(CommitWrites writes)
+    {
+        for (var i = 0; i < writes.Count; i++)
+        {
+            if (!writes.IsDeletionAt(i) && !IsProgressOfIndex(writes.KeyAt(i)))
+                return CheckMemory(MemoryLevel.Full);
+        }
+
+        return CheckMemory(MemoryLevel.Overfull);
+
+        bool IsProgressOfIndex(ReadOnlySpan<byte> key) =>
+            SystemNames.HasEntries(Descriptor.Keyspace) && key[0] < IndexLayout.EntryMark;
+    }
 
     /// <summary>
     /// Asks a quorum whether this epoch is still valid. Confirms everything that was read before this call.

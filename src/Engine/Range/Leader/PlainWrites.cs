@@ -121,7 +121,7 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
         var proposal = proposals.Propose(
             type,
             commit,
-            payload.WrittenSpan,
+            proposals.TakePayload(),
             writes,
             ToResult(logged),
             logged: logged,

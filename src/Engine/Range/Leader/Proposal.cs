@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Ranges;
 /// A commit that waits for the log, or an answer that depends on such commits. Completed on the flushing thread, never
 /// with a lock.
 /// </summary>
-internal sealed class Proposal(Lsn lsn, Timestamp timestamp, KeyWrite[]? writes, WriteResult result)
+internal sealed class Proposal(Lsn lsn, Timestamp timestamp, CommitWrites? writes, WriteResult result)
     : TaskCompletionSource<WriteResult>
 {
     /// <summary>The log position that must be committed.</summary>
@@ -17,13 +17,16 @@ internal sealed class Proposal(Lsn lsn, Timestamp timestamp, KeyWrite[]? writes,
     /// <summary>The commit timestamp. For a waiting answer it is the newest earlier timestamp.</summary>
     public Timestamp Timestamp { get; } = timestamp;
 
-    /// <summary>The writes to apply; null for waiting answers and for records without plain writes.</summary>
-    public KeyWrite[]? Writes { get; } = writes;
+    /// <summary>The writes in the overlay; null for waiting answers and for records without plain writes.</summary>
+    public CommitWrites? Writes { get; } = writes;
 
-    /// <summary>The threshold of a <see cref="RangeRecordType.GcThreshold"/> record; otherwise null.</summary>
-    public ThresholdRecord? GcThreshold { get; init; }
+    /// <summary>The type of its record (<see cref="RangeRecordType"/>).</summary>
+    public byte Type { get; init; }
 
-    /// <summary>A transaction record, which is applied from its payload; otherwise null.</summary>
+    /// <summary>The payload of its record, which the leader applies as its followers do.</summary>
+    public ReadOnlyMemory<byte> Payload { get; init; }
+
+    /// <summary>A transaction record; otherwise null.</summary>
     public TransactionalRecord? Transactional { get; init; }
 
     /// <summary>The head of a <see cref="RangeRecordType.WriteWithId"/> record; otherwise it has no id.</summary>

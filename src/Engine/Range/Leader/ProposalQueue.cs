@@ -9,7 +9,6 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Ranges;
 
@@ -56,7 +55,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     // Applied intents whose decision is pending.
     private readonly Dictionary<TransactionId, PreparedTransaction> _freed = [];
 
-    // The payload of the record that is about to be proposed. The log copies it.
+    // The payload of the record that is about to be proposed.
     private ArrayBufferWriter<byte> _payload = new();
 
     /// <summary>The answer of a proposal without a result.</summary>
@@ -75,6 +74,9 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// must not meet writes there.
     /// </summary>
     public bool WaitsForThreshold { get; set; }
+
+    /// <summary>The highest GC threshold that this leader has proposed; zero for none.</summary>
+    public Timestamp ProposedThreshold { get; private set; }
 
     /// <summary>Whether any record is pending.</summary>
     public bool HasRecords
@@ -128,12 +130,11 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <summary>Adds a record to the next batch.</summary>
     /// <param name="type">The type (<see cref="RangeRecordType"/>).</param>
     /// <param name="timestamp">The timestamp. It must have been drawn since the gate was taken.</param>
-    /// <param name="payload">The payload. It is copied.</param>
+    /// <param name="payload">The payload. It must not change any more.</param>
     /// <param name="writes">
-    /// The record's writes; null for a record that is applied from its payload or changes nothing.
+    /// The record's writes, which later requests must see; null for a record without plain writes.
     /// </param>
     /// <param name="result">The answer once the record is committed.</param>
-    /// <param name="gcThreshold">The GC threshold that the record sets; null for none.</param>
     /// <param name="configuration">The configuration in the record; null for none.</param>
     /// <param name="transactional">The transaction record, if it is one.</param>
     /// <param name="logged">The head of the record, if it has a write's id.</param>
@@ -146,10 +147,9 @@ internal sealed class ProposalQueue(Leadership leadership)
     public Proposal? Propose(
         byte type,
         Timestamp timestamp,
-        ReadOnlySpan<byte> payload,
-        KeyWrite[]? writes,
+        ReadOnlyMemory<byte> payload,
+        CommitWrites? writes,
         WriteResult result,
-        ThresholdRecord? gcThreshold = null,
         RangeConfiguration? configuration = null,
         TransactionalRecord? transactional = null,
         LoggedWrite logged = default,
@@ -174,7 +174,7 @@ internal sealed class ProposalQueue(Leadership leadership)
             var isTaken = leadership.Log!.TryEnqueue(
                 type,
                 timestamp,
-                payload,
+                payload.Span,
                 configuration,
                 out var lsn,
                 mayUseReserve,
@@ -188,7 +188,8 @@ internal sealed class ProposalQueue(Leadership leadership)
             var proposal = new Proposal(lsn, timestamp, writes, result)
             {
                 HasRecord = true,
-                GcThreshold = gcThreshold,
+                Type = type,
+                Payload = payload,
                 Transactional = transactional,
                 Logged = logged,
                 CountedBytes = payload.Length > UncountedPayloadBytes ? payload.Length : 0,
@@ -205,8 +206,10 @@ internal sealed class ProposalQueue(Leadership leadership)
             _repetitions += logged.IsRepetition ? 1 : 0;
             _lastLsn = lsn;
             _lastTimestamp = timestamp;
-            foreach (var write in writes ?? [])
-                Overlay.Propose(write, timestamp);
+            if (type == RangeRecordType.GcThreshold)
+                ProposedThreshold = Timestamp.Later(ProposedThreshold, ThresholdRecord.Decode(payload.Span).Threshold);
+            if (writes is { } proposed)
+                Overlay.Propose(proposed, timestamp);
             return proposal;
         }
         catch (OutOfMemoryException)
@@ -222,6 +225,17 @@ internal sealed class ProposalQueue(Leadership leadership)
         Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         _payload.ResetWrittenCount();
         return _payload;
+    }
+
+    /// <summary>Returns what was written into <see cref="NewPayload"/>, for a proposal to keep.</summary>
+    public ReadOnlyMemory<byte> TakePayload()
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        if (_payload.Capacity <= KeptPayloadBytes)
+            return _payload.WrittenSpan.ToArray();
+        var large = _payload.WrittenMemory;
+        _payload = new();
+        return large;
     }
 
     /// <summary>
@@ -386,62 +400,27 @@ internal sealed class ProposalQueue(Leadership leadership)
 
     private void Apply(Proposal proposal)
     {
-        foreach (var write in proposal.Writes ?? [])
-            Overlay.Applied(write.Key, proposal.Timestamp);
+        if (proposal.Writes is { } writes)
+            Overlay.Applied(writes, proposal.Timestamp);
         foreach (var resolution in proposal.Transactional?.Resolutions ?? [])
         {
             foreach (var write in _freed.Remove(resolution.Transaction, out var freed) ? freed.Writes : [])
-                Overlay.Applied(write.Key, resolution.CommitTimestamp);
+                Overlay.Forget(write.Key, resolution.CommitTimestamp);
         }
 
         if (proposal.Transactional is { } ahead)
             Ahead.Applied(ahead);
-        if (proposal.Lsn <= _replica.AppliedLsn)
-            return; // the next leader has already committed it
-        if (proposal.Lsn != _replica.AppliedLsn.Next)
-            throw new InvalidDataException(
-                $"range {leadership.Range}: record {proposal.Lsn} cannot follow {_replica.AppliedLsn}"
-            );
-        if (proposal.Transactional is { } record)
-        {
-            _replica.Apply(
-                new WalRecord(
-                    record.Type,
-                    Flags: 0,
-                    leadership.Log!.Epoch,
-                    proposal.Lsn,
-                    proposal.Timestamp,
-                    record.Payload
-                )
-            );
-            return;
-        }
 
-        foreach (var write in proposal.Writes ?? [])
-            ApplyWrite(write, proposal.Timestamp);
-        if (!proposal.Logged.Id.IsNone)
-            _replica.Transactions.Writes.Apply(proposal.Logged, proposal.Timestamp);
-        if (proposal.GcThreshold is { } threshold)
-            _replica.RaiseThreshold(threshold, proposal.Timestamp);
-        _replica.MarkApplied(
-            proposal.Lsn,
-            proposal.Timestamp,
-            changed: proposal.Writes is not null || proposal.GcThreshold is not null
+        // The replica skips a record that the next leader has already committed.
+        _replica.Apply(
+            new WalRecord(
+                proposal.Type,
+                Flags: 0,
+                leadership.Log!.Epoch,
+                proposal.Lsn,
+                proposal.Timestamp,
+                proposal.Payload
+            )
         );
-    }
-
-    private void ApplyWrite(KeyWrite write, Timestamp commit)
-    {
-        var length = StoredValue.LengthOf(write);
-        var stored = BufferPool.Rent(length);
-        StoredValue.Write(write, stored);
-        _replica.Store.Table.Apply(
-            write.Key.Span,
-            commit,
-            write.Kind == WriteKind.Delete,
-            RangeWriteCodec.ExpiresAt(write, commit),
-            stored.AsSpan(0, length)
-        );
-        BufferPool.Return(stored);
     }
 }

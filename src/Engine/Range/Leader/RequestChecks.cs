@@ -61,6 +61,13 @@ internal sealed class RequestChecks(Leadership leadership)
             return RangeFailures.Invalid(
                 $"{request.Others.Length} other participants; the limit is {MaxParticipants - 1}"
             );
+        if (request.Work.Packed is { } packed)
+        {
+            var ends = packed.Extremes.Select(write => write.Key);
+            if ((TransactionConflicts.FindOutside(_descriptor, ends, []) ?? CheckPacked(packed)) is { } invalid)
+                return invalid;
+        }
+
         return request.Others.Length > 0 && request.Work.Writes.Length == 0
             ? RangeFailures.Invalid("the anchor of a transaction must have a write, because its record is the decision")
             : null;
@@ -94,8 +101,10 @@ internal sealed class RequestChecks(Leadership leadership)
             return leadership.Moved();
         if (transaction.Reads.Any(read => read.IsScan && read.Limit is < 1 or > KeyLimits.MaxScanLimit))
             return RangeFailures.Invalid($"the limit of a scan must be 1 to {KeyLimits.MaxScanLimit}");
-        return CheckWrites([.. transaction.Writes.Select(write => write.Write)], out _)
-            ?? CheckStamp(transaction.Idempotency);
+        var invalid = transaction.Writes is PackedWrites packed
+            ? CheckPacked(packed)
+            : CheckWrites([.. transaction.Writes.Select(write => write.Write)], out _);
+        return invalid ?? CheckStamp(transaction.Idempotency);
     }
 
     private Failure? Check(TransactionWork work)
@@ -144,6 +153,12 @@ internal sealed class RequestChecks(Leadership leadership)
             ? RangeFailures.TooLarge($"{bytes} bytes of writes and reads in one range; the limit is {MaxCommitBytes}")
             : null;
     }
+
+    /// <summary>The rows were validated when they were packed. What is left depends on the range.</summary>
+    private Failure? CheckPacked(PackedWrites rows) =>
+        rows.DataBytes > MaxCommitBytes
+            ? RangeFailures.TooLarge($"the commit has {rows.DataBytes} bytes; the limit is {MaxCommitBytes}")
+            : CheckWrites([.. rows.Extremes], out _);
 
     private Failure? CheckWrites(KeyWrite[] writes, out long bytes)
     {

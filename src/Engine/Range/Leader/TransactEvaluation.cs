@@ -40,6 +40,9 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
                 failed.Add(i);
         }
 
+        if (transaction.Writes is PackedWrites { RequiresAbsence: true } packed)
+            failed.AddRange(PackedRouting.ToUserIndexes(partitioning, packed, FindExisting(packed, state)));
+
         var bytes = KeyLimits.MaxScanPageBytes;
         foreach (var read in transaction.Reads)
         {
@@ -80,7 +83,7 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
     public TransactResult? Recall(RangeTransact request, VersionStore store, Timestamp commit)
     {
         var state = new NewestState(store, new ProposalOverlay(), new Timestamp(commit.Value - 1));
-        var transaction = request.Request with { Checks = [] };
+        var transaction = PackedWrites.Unpack(request.Request) with { Checks = [] };
         if (
             !store.CanReadAt(state.At)
             || Read(request with { Request = transaction }, state, out var result) is not null
@@ -112,25 +115,33 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
     /// <summary>Returns the writes, with the new values for increments and the expiries that are kept.</summary>
     /// <param name="state">The state that the transaction finds.</param>
     /// <param name="writes">The writes in the order of the request.</param>
-    /// <param name="increments">The new value for each increment; null for other writes.</param>
+    /// <param name="increments">The new value of each increment, and null for others. Empty for packed writes.</param>
     /// <returns>
     /// Null if all writes are possible, otherwise the reason why not. The reason depends on <paramref name="state"/>.
     /// </returns>
     public static Failure? MakeWrites(
         TransactRequest transaction,
         NewestState state,
-        out KeyWrite[] writes,
+        out CommitWrites writes,
         out long?[] increments
     )
     {
-        writes = new KeyWrite[transaction.Writes.Count];
-        increments = new long?[writes.Length];
-        for (var i = 0; i < writes.Length; i++)
+        if (transaction.Writes is PackedWrites packed)
+        {
+            writes = packed;
+            increments = [];
+            return null;
+        }
+
+        var made = new KeyWrite[transaction.Writes.Count];
+        writes = made;
+        increments = new long?[made.Length];
+        for (var i = 0; i < made.Length; i++)
         {
             var write = transaction.Writes[i];
             var need = WriteRules.NeedOf(transaction, write);
             var stored = need.IsForWrite ? state.Find(write.Write.Key, need.Value) : null;
-            (writes[i], increments[i], var refusal) = WriteRules.Make(write, stored, state.At);
+            (made[i], increments[i], var refusal) = WriteRules.Make(write, stored, state.At);
             if (refusal is not null)
                 return refusal;
         }
@@ -152,9 +163,7 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
             .. transaction
                 .Reads.Where(read => !read.IsScan)
                 .Select(read => LayerQuery.Newest(read.Start, withValue: true)),
-            .. transaction
-                .Writes.Where(write => WriteRules.NeedOf(transaction, write).IsAny)
-                .Select(write => LayerQuery.Newest(write.Write.Key, WriteRules.NeedOf(transaction, write).Value)),
+            .. QueriesOfWrites(transaction),
         ];
 
     /// <summary>Evaluates this range's part of a transaction over several.</summary>
@@ -165,6 +174,10 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
     public TransactResult? EvaluatePart(ref TransactionWork work, NewestState state, TransactResult? others)
     {
         var (part, stamp) = (work.Part!, work.Idempotency);
+
+        // The coordinator counts packed writes as their first row.
+        if (work.Packed is { } packed)
+            part = part with { Request = part.Request with { Writes = [packed[0]] } };
         if (
             Read(new(part.Request, work.Transaction, work.Deadline, work.Generation), state, out var read) is not null
             || !read.Committed
@@ -190,9 +203,24 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
             stamp = stamp with { Answer = answer };
         }
 
-        work = work with { Writes = writes, Idempotency = stamp };
+        work = work with { Writes = writes.Ordinary, Idempotency = stamp };
         return found;
     }
+
+    private static IEnumerable<LayerQuery> QueriesOfWrites(TransactRequest transaction) =>
+        transaction.Writes switch
+        {
+            PackedWrites { RequiresAbsence: true } packed => packed.Keys.Select(key =>
+                LayerQuery.Newest(key, withValue: false)
+            ),
+            PackedWrites => [],
+            var writes => writes
+                .Where(write => WriteRules.NeedOf(transaction, write).IsAny)
+                .Select(write => LayerQuery.Newest(write.Write.Key, WriteRules.NeedOf(transaction, write).Value)),
+        };
+
+    private static List<int> FindExisting(PackedWrites rows, NewestState state) =>
+        [.. Enumerable.Range(0, rows.Count).Where(index => state.Exists(rows.KeyAt(index)))];
 
     private static bool NeedsValue(TransactCheck check) =>
         check.Kind is not (CheckKind.VersionEquals or CheckKind.Exists or CheckKind.NotExists);

@@ -86,7 +86,7 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     }
 
     public IEnumerable<Obstacle> Obstacles(TransactionWork work) =>
-        Obstacles(work.Writes.Select(write => write.Key), work.ReadKeys, work.ReadIntervals);
+        Obstacles(KeysToWaitFor(CommitWrites.Of(work)), work.ReadKeys, work.ReadIntervals);
 
     /// <summary>
     /// Returns the first transaction that conflicts; null if there is none. Callers check <see cref="HasPrepared"/>
@@ -101,10 +101,15 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     public PreparedTransaction? FindHolder(TransactionWork work)
     {
         Debug.Assert(replica.Gate.IsHeldByCurrentThread);
-        return replica.Transactions.Prepared.MayObstruct(work) || proposals.Ahead.Prepared.MayObstruct(work)
-            ? FindHolder(work.Writes.Select(write => write.Key), work.ReadKeys, work.ReadIntervals)
-            : null;
+        var mayBeObstructed = work.Packed is null
+            ? replica.Transactions.Prepared.MayObstruct(work) || proposals.Ahead.Prepared.MayObstruct(work)
+            : HasPrepared;
+        return mayBeObstructed ? Obstacles(work).Select(obstacle => obstacle.Holder).FirstOrDefault() : null;
     }
+
+    /// <summary>The keys whose intents and locks stand in the way of a commit: all that it writes.</summary>
+    public static IEnumerable<ReadOnlyMemory<byte>> KeysToWaitFor(CommitWrites writes) =>
+        writes.Packed is not null && TransactionFaults.PackedPastIntent ? writes.Keys.Take(1) : writes.Keys;
 
     /// <summary>
     /// Returns a failure if a key was changed above the transaction's snapshot, because the first committer wins;

@@ -149,15 +149,19 @@ internal sealed class TransactionParticipant(
             );
         }
 
-        if (HasPrepared && _conflicts.FindHolder(request.Writes.Select(write => write.Key), [], []) is { } holder)
+        if (FindHolder(request.Writes) is { } holder)
             return unfinished.WaitFor<WriteResult>(holder, timeout);
         return null;
     }
 
+    /// <summary>Returns a transaction whose intent or lock the writes must wait for; null for none.</summary>
+    public PreparedTransaction? FindHolder(CommitWrites writes) =>
+        HasPrepared ? _conflicts.FindHolder(TransactionConflicts.KeysToWaitFor(writes), [], []) : null;
+
     /// <summary>Proposes a commit that can be found again by its transaction, its idempotency key, or both.</summary>
     public ValueTask<WriteResult> ProposeCommit(
         CommitCodec.Head head,
-        KeyWrite[] writes,
+        CommitWrites writes,
         Timestamp commit,
         WriteResult result,
         bool mayUseReserve = false
@@ -171,7 +175,7 @@ internal sealed class TransactionParticipant(
             return new(WriteResult.Failed(full));
         var payload = proposals.NewPayload();
         CommitCodec.Encode(head, writes, commit, payload);
-        var record = new TransactionalRecord(RangeRecordType.Commit, payload.WrittenSpan.ToArray(), head.Transaction)
+        var record = new TransactionalRecord(RangeRecordType.Commit, proposals.TakePayload(), head.Transaction)
         {
             IdempotencyKey = head.Stamp?.Key,
             IsForOthers = head.Others.Length > 0,
@@ -272,7 +276,7 @@ internal sealed class TransactionParticipant(
         var transaction = PreparedTransaction.Of(work, request.Participants, at, existed, terms);
         var payload = proposals.NewPayload();
         PrepareCodec.Encode(transaction, payload);
-        var record = new TransactionalRecord(RangeRecordType.Prepare, payload.WrittenSpan.ToArray(), work.Transaction);
+        var record = new TransactionalRecord(RangeRecordType.Prepare, proposals.TakePayload(), work.Transaction);
         if (
             proposals.Propose(
                 record.Type,
@@ -351,7 +355,7 @@ internal sealed class TransactionParticipant(
             return Committed(TooLate(work, late));
         if (NotAfter.Check(at, work.Idempotency) is { } untimely)
             return RangeCommitResult.Failed(untimely);
-        if (UniqueAdmission.Check(leadership.Options, work.Writes) is { } unbound)
+        if (UniqueAdmission.Check(leadership.Options, CommitWrites.Of(work)) is { } unbound)
             return RangeCommitResult.Failed(unbound);
         if (leadership.Descriptor.Growth is { } growth && TakenKeys.MayBeAborted(growth, work.Transaction, work.Writes))
             return RangeCommitResult.Failed(TransactionConflicts.Refuse(ConflictReason.Aborted, BeganBeforeGrowth, []));
@@ -383,7 +387,7 @@ internal sealed class TransactionParticipant(
         return Committed(
             ProposeCommit(
                 new(work.Transaction, work.Deadline, work.Idempotency, existed, request.Others),
-                work.Writes,
+                CommitWrites.Of(work),
                 at,
                 result
             )
@@ -408,7 +412,9 @@ internal sealed class TransactionParticipant(
         if (
             HasPrepared
             && _conflicts.FindHolder(
-                transaction.Writes.Select(write => write.Write.Key),
+                transaction.Writes is PackedWrites packed
+                    ? TransactionConflicts.KeysToWaitFor(packed)
+                    : transaction.Writes.Select(write => write.Write.Key),
                 transaction
                     .Checks.Select(check => check.Key)
                     .Concat(transaction.Reads.Where(read => !read.IsScan).Select(read => read.Start)),
@@ -484,7 +490,7 @@ internal sealed class TransactionParticipant(
     /// <summary>
     /// Returns the answer if the same transaction, or another one for the same request, has already committed.
     /// </summary>
-    private Attempted<TransactResult>? FindRepeated(RangeTransact request, long timeout)
+    public Attempted<TransactResult>? FindRepeated(RangeTransact request, long timeout)
     {
         if (FindStamp(request.Request.Idempotency, TransactionId.None, timeout) is { } stamp)
             return stamp.To(record => RepeatedAnswers.OfTransaction(record, request.Transaction));

@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="Type">The record type: prepare, resolve or commit.</param>
 /// <param name="Payload">The record's payload.</param>
 /// <param name="Transaction">The transaction of a prepare or commit record; otherwise none.</param>
-internal sealed record TransactionalRecord(byte Type, byte[] Payload, TransactionId Transaction)
+internal sealed record TransactionalRecord(byte Type, ReadOnlyMemory<byte> Payload, TransactionId Transaction)
 {
     /// <summary>For a commit: the idempotency key of its result.</summary>
     public string? IdempotencyKey { get; init; }

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Shared;
 
@@ -22,15 +21,17 @@ namespace GrainDb.Engine.Ranges;
 internal static class UniqueAdmission
 {
     /// <summary>Returns the refusal of the first write that is not admitted; null if all are.</summary>
-    public static Failure? Check(RangeLeaderOptions leader, KeyWrite[] writes)
+    public static Failure? Check(RangeLeaderOptions leader, CommitWrites writes)
     {
         var rules = leader.UniqueRules() ?? [];
-        foreach (var write in writes)
+        for (var i = 0; i < writes.Count; i++)
         {
-            if (write.Kind != WriteKind.Put || (rules.Count == 0 && write.UniqueRules is null))
+            // Packed writes name no rule.
+            var named = writes.Packed is null ? writes.Ordinary[i].UniqueRules : null;
+            if ((rules.Count == 0 && named is null) || writes.IsDeletionAt(i))
                 continue;
-            var key = RoutingKey.ToUserKey(leader.Partitioning, write.Key.Span);
-            if (Check(leader.Descriptor.Keyspace, rules, key, write.UniqueRules ?? []) is { } refusal)
+            var key = RoutingKey.ToUserKey(leader.Partitioning, writes.KeyAt(i));
+            if (Check(leader.Descriptor.Keyspace, rules, key, named ?? []) is { } refusal)
                 return refusal;
         }
 

@@ -118,15 +118,8 @@ internal sealed class VersionRetention
             var now = _replica.Clock.Now();
             if (threshold >= now && threshold > present)
                 throw new ArgumentOutOfRangeException(nameof(threshold), threshold, $"must be below the clock, {now}");
-            var record = new ThresholdRecord(threshold, erases);
-            proposal = _proposals.Propose(
-                RangeRecordType.GcThreshold,
-                now,
-                record.Encode(),
-                null,
-                ProposalQueue.Done,
-                record
-            );
+            var payload = new ThresholdRecord(threshold, erases).Encode();
+            proposal = _proposals.Propose(RangeRecordType.GcThreshold, now, payload, null, ProposalQueue.Done);
             refusal = proposal is null ? _proposals.RefusalReason() : null;
             _proposals.WaitsForThreshold = _leadership.FullReason is not null;
         }

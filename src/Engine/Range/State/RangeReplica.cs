@@ -273,16 +273,6 @@ internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
             SplitApplied?.Invoke();
     }
 
-    /// <summary>Records that the leader has applied a record that it had in memory.</summary>
-    internal void MarkApplied(Lsn lsn, Timestamp timestamp, bool changed)
-    {
-        Debug.Assert(Gate.IsHeldByCurrentThread);
-        AppliedLsn = lsn;
-        AppliedTimestamp = Timestamp.Later(AppliedTimestamp, timestamp);
-        if (changed)
-            _lastChange = lsn;
-    }
-
     /// <summary>Returns the configuration in a record; null if it has none.</summary>
     internal static RangeConfiguration? ConfigurationOf(byte type, ReadOnlySpan<byte> payload) =>
         type switch
@@ -553,13 +543,6 @@ internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
         RangeInstruments.CollectedVersions.Add(progress.FreedVersions);
         RangeInstruments.CollectedBytes.Add(progress.FreedBytes);
         return progress.PassComplete;
-    }
-
-    /// <summary>Applies the record of a threshold that the leader had in memory.</summary>
-    internal void RaiseThreshold(ThresholdRecord record, Timestamp at)
-    {
-        Debug.Assert(Gate.IsHeldByCurrentThread);
-        (IsLoaded ? _state : throw NotLoaded).RaiseThreshold(record, at);
     }
 
     /// <summary>Whether garbage must still leave the files; see <see cref="Erasure"/>.</summary>

@@ -42,6 +42,10 @@ internal static class TransactionFaults
         TrustLateAbort = new(),
         // An enqueued commit frees its keys, and later requests do not see its writes.
         FreeWithoutOverlay = new(),
+        // Later requests do not see packed writes that are proposed.
+        PackedWithoutOverlay = new(),
+        // Packed writes wait only for the intents and locks of their first key.
+        PackedPastIntent = new(),
         // Keys stay free although a full disk has taken their decision back.
         FreeAfterFullDisk = new(),
         // A snapshot's get does not wait for a pending prepare of its key.

@@ -3,6 +3,7 @@ using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Transactions;
@@ -25,14 +26,38 @@ internal static class EvaluatedCommit
     )
     {
         result = null;
+        var packed = FindPackedInOneRange(context, request);
+        if (packed is not null)
+            request = request with { Writes = [packed[0]] };
         if (new RangeParts(request, context.EvaluatingRoutesOf).Divide(id, context.Clock.Now()) is not { } parts)
             return false;
+        if (packed is not null)
+            GiveToAnchor(parts, packed with { Keyspace = "" });
 
         // Only the anchor knows the whole answer, so it must be the range that stores it.
         var usual = DistributedCommit.UsualAnchor(context, parts);
         if (request.Idempotency is null || usual.Work.Idempotency is not null)
             result = QueueAsync(context, request, parts, Array.IndexOf(parts, usual), budget, cancellationToken);
         return result is not null;
+    }
+
+    /// <summary>
+    /// Returns the request's packed writes if one range has them all. That range is the only one that writes, and so
+    /// the anchor, which needs no intents. Until they reach it, their first row stands for them.
+    /// </summary>
+    private static PackedWrites? FindPackedInOneRange(CoordinatorContext context, TransactRequest request) =>
+        request is { Writes: PackedWrites rows, Idempotency: null, ReportsExisted: false }
+        && context.EvaluatingRoutesOf(rows.Keyspace) is { Keyspace.Partitioning: KeyspacePartitioning.Range } routes
+        && routes.Find(rows.KeyAt(0).Span).Contains(rows.KeyAt(rows.Count - 1).Span)
+            ? rows
+            : null;
+
+    private static void GiveToAnchor(CommitParticipant[] parts, PackedWrites rows)
+    {
+        var anchor = Array.FindIndex(parts, part => part.Work.Writes.Length > 0);
+        var work = parts[anchor].Work;
+        var part = work.Part! with { Request = work.Part.Request with { Writes = rows } };
+        parts[anchor] = parts[anchor] with { Work = work with { Part = part } };
     }
 
     /// <summary>Makes the busiest range the anchor, and claims the written keys if one of them is busy.</summary>

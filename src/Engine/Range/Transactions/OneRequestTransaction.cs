@@ -36,7 +36,9 @@ internal sealed class OneRequestTransaction
     public OneRequestTransaction(CoordinatorContext context, TransactRequest request)
     {
         _context = context;
-        _request = request;
+
+        // Packed writes stay packed only beside checks, because then they can still lie in one range, the anchor.
+        _request = request.Checks.Count > 0 ? request : PackedWrites.Unpack(request);
     }
 
     /// <summary>What the attempts that read from a snapshot have met so far. It only moves forward.</summary>
@@ -79,6 +81,8 @@ internal sealed class OneRequestTransaction
             invalid ??= KeyLimits.Check(request.Checks[i].Key);
         for (var i = 0; i < request.Reads.Count; i++)
             invalid ??= Validate(request.Reads[i]);
+        if (request.Writes is PackedWrites packed)
+            return invalid ?? Validate(request, packed, context);
         for (var i = 0; i < request.Writes.Count; i++)
             invalid ??= Validate(request.Writes[i], context);
         return invalid ?? CheckTotals(request);
@@ -391,16 +395,30 @@ internal sealed class OneRequestTransaction
             ? Invalid("a write cannot delete and increment")
         : WriteRules.Check(write.Keyspace, write.Write, context);
 
+    private static Failure? Validate(TransactRequest request, PackedWrites rows, CoordinatorContext context)
+    {
+        if (rows.RequiresAbsence && request.Checks.Count > 0)
+            return Invalid("packed writes that require their keys to be absent cannot have further checks");
+        return rows.Extremes.Select(write => WriteRules.Check(rows.Keyspace, write, context))
+            .FirstOrDefault(failure => failure is not null)
+            ?? CheckBytes(rows.DataBytes);
+    }
+
+    private static Failure? CheckBytes(long written) =>
+        written > TransactionLimits.MaxBytes
+            ? Failure.NotApplied(
+                ErrorCode.TransactionTooLarge,
+                $"the transaction writes more than {TransactionLimits.MaxBytes} bytes, which is the limit"
+            )
+            : null;
+
     private static Failure? CheckTotals(TransactRequest request)
     {
         if (
-            request.Writes.Sum(write => (long)write.Write.Key.Length + write.Write.Value.Length)
-            > TransactionLimits.MaxBytes
+            CheckBytes(request.Writes.Sum(write => (long)write.Write.Key.Length + write.Write.Value.Length)) is
+            { } large
         )
-            return Failure.NotApplied(
-                ErrorCode.TransactionTooLarge,
-                $"the transaction writes more than {TransactionLimits.MaxBytes} bytes, which is the limit"
-            );
+            return large;
         var isTwice = request.Writes is [var first, var second]
             ? first.Keyspace == second.Keyspace && first.Write.Key.Span.SequenceEqual(second.Write.Key.Span)
             : request

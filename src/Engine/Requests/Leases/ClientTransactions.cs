@@ -19,7 +19,7 @@ internal sealed class ClientTransactions(
         TimeSpan timeout,
         CancellationToken cancellationToken
     ) =>
-        request.Writes.Any(static write => write.Lease is not null)
+        request.Writes is not PackedWrites && request.Writes.Any(static write => write.Lease is not null)
             ? new(leased.TransactAsync(request, timeout, cancellationToken))
         : request is { Idempotency: { } stamp, Writes.Count: > 0 }
             ? TransactStampedAsync(request, stamp, new(time, timeout), cancellationToken)

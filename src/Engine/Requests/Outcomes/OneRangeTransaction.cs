@@ -187,10 +187,9 @@ internal sealed class OneRangeTransaction(
     private TransactResult Completed(TransactResult result)
     {
         context.Clock.TryReceive(result.CommitTimestamp);
-        if (
-            !result.Committed
-            || (result.Reads.Count == request.Reads.Count && result.Increments.Count == request.Writes.Count)
-        )
+        // Packed writes have no results of their own.
+        var hasIncrements = request.Writes is PackedWrites || result.Increments.Count == request.Writes.Count;
+        if (!result.Committed || (result.Reads.Count == request.Reads.Count && hasIncrements))
             return result;
         if (request.Reads.Count == 0 && request.Writes.All(write => write.IsPlain))
             return result with { Increments = new long?[request.Writes.Count] };

@@ -43,6 +43,9 @@ internal sealed class TransactDispatcher(CoordinatorContext context, ICatalog ca
                 );
         }
 
+        // A leader of 0.7.0 cannot read packed writes.
+        if (request.Writes is PackedWrites && catalog.Current?.AllNodesKnow(NodeRow.FormatOf080) != true)
+            request = PackedWrites.Unpack(request);
         if (request.Idempotency is not null)
             request = request with { StoresDetails = true };
         var result =

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
@@ -16,6 +17,13 @@ internal static class TransactRoute
     {
         if (!request.AsOf.IsZero)
             return null;
+        if (request.Writes is PackedWrites packed)
+        {
+            if (snapshot.FindActive(packed.Keyspace) is not { } written)
+                return null;
+            request = request with { Writes = PackedRouting.Ends(written.Keyspace.Partitioning, packed) };
+        }
+
         KeyspaceMap? map = null;
         RangeDescriptor? range = null;
         for (var i = 0; KeyAt(request, i) is var (keyspace, key); i++)
@@ -43,6 +51,8 @@ internal static class TransactRoute
     /// <summary>The keyspaces that it touches, some perhaps more than once.</summary>
     public static IEnumerable<string> Keyspaces(TransactRequest request)
     {
+        if (request.Writes is PackedWrites packed)
+            request = request with { Writes = [packed[0]] };
         string? last = null;
         for (var i = 0; KeyAt(request, i) is var (keyspace, _); i++)
         {
@@ -64,16 +74,18 @@ internal static class TransactRoute
             [
                 .. request.Reads.Select(read => read with { Keyspace = "", Start = map.RoutingKeyOf(read.Start) }),
             ],
-            Writes =
-            [
-                .. request.Writes.Select(write =>
-                    write with
-                    {
-                        Keyspace = "",
-                        Write = write.Write with { Key = map.RoutingKeyOf(write.Write.Key) },
-                    }
-                ),
-            ],
+            Writes = request.Writes is PackedWrites packed
+                ? PackedRouting.ToRange(map.Keyspace.Partitioning, packed)
+                :
+                [
+                    .. request.Writes.Select(write =>
+                        write with
+                        {
+                            Keyspace = "",
+                            Write = write.Write with { Key = map.RoutingKeyOf(write.Write.Key) },
+                        }
+                    ),
+                ],
         };
 
     /// <summary>Counts through the checks, the reads and the writes; null after the last.</summary>

@@ -53,15 +53,18 @@ internal sealed class BulkWrites(IndexContext context, int leastWrites)
     }
 
     private static IEnumerable<CatalogIndex> IndexesOf(IReadOnlyList<TransactWrite> writes, CatalogSnapshot view) =>
-        writes
-            .Select(each => each.Keyspace)
-            .Distinct()
-            .SelectMany(keyspace => view.FindActive(keyspace)?.Indexes ?? [])
-            .Where(index =>
-                writes.Any(each =>
-                    each.Keyspace == index.Keyspace
-                    && each.Write.Key.Span.StartsWith(index.Definition.Prefix)
-                    && each.Write.Key.Span.EndsWith(index.Definition.Suffix)
-                )
-            );
+        writes is PackedWrites packed
+            ? IndexesOf(packed.Keyspace, packed.Keys, view)
+            : writes
+                .GroupBy(each => each.Keyspace, each => each.Write.Key)
+                .SelectMany(keys => IndexesOf(keys.Key, keys, view));
+
+    private static IEnumerable<CatalogIndex> IndexesOf(
+        string keyspace,
+        IEnumerable<ReadOnlyMemory<byte>> keys,
+        CatalogSnapshot view
+    ) =>
+        (view.FindActive(keyspace)?.Indexes ?? []).Where(index =>
+            keys.Any(key => key.Span.StartsWith(index.Definition.Prefix) && key.Span.EndsWith(index.Definition.Suffix))
+        );
 }

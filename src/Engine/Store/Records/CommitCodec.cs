@@ -46,12 +46,7 @@ internal static class CommitCodec
         public IdempotencyTerms? Terms { get; init; }
     }
 
-    public static void Encode(
-        Head head,
-        ReadOnlySpan<KeyWrite> writes,
-        Timestamp commit,
-        ArrayBufferWriter<byte> buffer
-    )
+    public static void Encode(Head head, CommitWrites writes, Timestamp commit, ArrayBufferWriter<byte> buffer)
     {
         var output = new PayloadWriter(buffer);
         output.Byte(
@@ -79,7 +74,10 @@ internal static class CommitCodec
         if (head.Stamp is not null)
             IdempotencyCodec.Write(head.Stamp, output);
         head.Terms?.Write(output);
-        RangeWriteCodec.Encode(writes, commit, buffer);
+        if (writes.Packed is { } packed)
+            RangeWriteCodec.EncodePacked(packed, commit, buffer);
+        else
+            RangeWriteCodec.Encode(writes.Ordinary, commit, buffer);
     }
 
     /// <exception cref="InvalidDataException">

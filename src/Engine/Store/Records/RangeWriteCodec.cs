@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Records;
 
@@ -42,6 +43,53 @@ internal static class RangeWriteCodec
             EncodeOne(write, commit, output);
     }
 
+    /// <summary>
+    /// Appends the same bytes as <see cref="Encode"/> would for the same rows. The origin, writer and lease of a stored
+    /// value never come from a row, so a client cannot forge them.
+    /// </summary>
+    public static void EncodePacked(PackedWrites rows, Timestamp commit, IBufferWriter<byte> output)
+    {
+        var deletion = new KeyWrite(default, WriteKind.Delete, default, "", WriteCondition.None, TimeToLive: null)
+        {
+            Writer = rows.Writer,
+        };
+        var deletionHead = StoredBytes(deletion);
+        var putHeads = Array.ConvertAll(rows.MediaTypes, type =>
+            StoredBytes(deletion with { Kind = WriteKind.Put, ContentType = type })
+        );
+
+        var length = sizeof(ushort);
+        for (var i = 0; i < rows.Count; i++)
+        {
+            var row = rows.RowAt(i);
+            var stored = (row.IsDeletion ? deletionHead : putHeads[row.MediaType]).Length + row.Value.Length;
+            length += LengthOf(row.Key, expires: row.TimeToLive is not null, stored);
+        }
+
+        var span = output.GetSpan(length);
+        BinaryPrimitives.WriteUInt16LittleEndian(span, checked((ushort)rows.Count));
+        var at = sizeof(ushort);
+        for (var i = 0; i < rows.Count; i++)
+        {
+            var row = rows.RowAt(i);
+            var head = row.IsDeletion ? deletionHead : putHeads[row.MediaType];
+            var expiresAt = row.TimeToLive is { } life ? commit.Add(TimeSpan.FromMilliseconds((long)life)) : default;
+            at += WriteHead(row.Key, row.IsDeletion, expiresAt, head.Length + row.Value.Length, span[at..]);
+            head.CopyTo(span[at..]);
+            row.Value.CopyTo(span[(at + head.Length)..]);
+            at += head.Length + row.Value.Length;
+        }
+
+        output.Advance(at);
+
+        static byte[] StoredBytes(KeyWrite write)
+        {
+            var stored = new byte[StoredValue.LengthOf(write)];
+            StoredValue.Write(write, stored);
+            return stored;
+        }
+    }
+
     /// <summary>Returns the expiry of a put that commits at <paramref name="commit"/>; zero for none.</summary>
     public static Timestamp ExpiresAt(KeyWrite write, Timestamp commit)
     {
@@ -80,29 +128,41 @@ internal static class RangeWriteCodec
 
     private static void EncodeOne(KeyWrite write, Timestamp commit, IBufferWriter<byte> output)
     {
-        var tombstone = write.Kind == WriteKind.Delete;
         var expiresAt = ExpiresAt(write, commit);
         var stored = StoredValue.LengthOf(write);
-        var length = 1 + 2 + write.Key.Length + (expiresAt.IsZero ? 0 : 8) + (stored == 0 ? 0 : 4 + stored);
-        var span = output.GetSpan(length);
+        var span = output.GetSpan(LengthOf(write.Key.Span, expires: !expiresAt.IsZero, stored));
+        var at = WriteHead(write.Key.Span, write.Kind == WriteKind.Delete, expiresAt, stored, span);
+        StoredValue.Write(write, span[at..]);
+        output.Advance(at + stored);
+    }
+
+    private static int LengthOf(ReadOnlySpan<byte> key, bool expires, int stored) =>
+        1 + 2 + key.Length + (expires ? 8 : 0) + (stored == 0 ? 0 : 4 + stored);
+
+    /// <summary>Writes all of a write that comes before its stored bytes, and returns the length of that.</summary>
+    private static int WriteHead(
+        ReadOnlySpan<byte> key,
+        bool tombstone,
+        Timestamp expiresAt,
+        int stored,
+        Span<byte> span
+    )
+    {
         span[0] = (byte)(
             (tombstone ? Tombstone : 0) | (expiresAt.IsZero ? 0 : Expires) | (tombstone && stored > 0 ? StoresBytes : 0)
         );
-        BinaryPrimitives.WriteUInt16LittleEndian(span[1..], checked((ushort)write.Key.Length));
-        write.Key.Span.CopyTo(span[3..]);
-        var at = 3 + write.Key.Length;
+        BinaryPrimitives.WriteUInt16LittleEndian(span[1..], checked((ushort)key.Length));
+        key.CopyTo(span[3..]);
+        var at = 3 + key.Length;
         if (!expiresAt.IsZero)
         {
             BinaryPrimitives.WriteUInt64LittleEndian(span[at..], expiresAt.Value);
             at += 8;
         }
 
-        if (stored > 0)
-        {
-            BinaryPrimitives.WriteInt32LittleEndian(span[at..], stored);
-            StoredValue.Write(write, span[(at + 4)..]);
-        }
-
-        output.Advance(length);
+        if (stored == 0)
+            return at;
+        BinaryPrimitives.WriteInt32LittleEndian(span[at..], stored);
+        return at + 4;
     }
 }

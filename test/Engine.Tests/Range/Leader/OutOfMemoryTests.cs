@@ -16,10 +16,11 @@ public sealed class OutOfMemoryTests
     [Fact]
     public async Task A_half_applied_record_is_never_read_and_is_whole_after_opening_again()
     {
-        using var value = new FailingMemory([(byte)'2']);
-        var writing = _rig.Begin(Put("a", "1"), Put("b", "") with { Value = value.Memory });
+        var writing = _rig.Begin(Put("a", "1"), Put("b", "2"));
 
-        value.Fails = true;
+        _rig.DamageNewestProposal(payload =>
+            new FailingMemory(payload.ToArray()) { FailsOnce = () => _rig.Replica.GetFigures().Versions > 0 }.Memory
+        );
         _rig.Flush();
 
         Assert.Equal(ErrorCode.OutcomeUnknown, (await writing).Failure?.Code);
@@ -124,7 +125,10 @@ public sealed class OutOfMemoryTests
     {
         public bool Fails { get; set; }
 
-        public override Span<byte> GetSpan() => Fails ? throw new InsufficientMemoryException() : bytes;
+        /// <summary>It also fails as soon as this is true.</summary>
+        public Func<bool> FailsOnce { get; init; } = () => false;
+
+        public override Span<byte> GetSpan() => Fails || FailsOnce() ? throw new InsufficientMemoryException() : bytes;
 
         public override MemoryHandle Pin(int elementIndex = 0) => throw new NotSupportedException();
 

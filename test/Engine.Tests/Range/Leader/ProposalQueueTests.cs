@@ -106,11 +106,13 @@ public sealed class ProposalQueueTests
     private Proposal Propose(string key)
     {
         var at = _rig.Clock.Now();
+        KeyWrite[] writes = [RangeRig.Put(key, "new")];
+        RangeWriteCodec.Encode(writes, at, _queue.NewPayload());
         return _queue.Propose(
             RangeRecordType.Write,
             at,
-            "payload"u8,
-            [RangeRig.Put(key, "new")],
+            _queue.TakePayload(),
+            writes,
             new WriteResult { Version = at }
         )!;
     }

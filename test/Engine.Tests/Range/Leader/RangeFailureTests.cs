@@ -80,9 +80,8 @@ public sealed class RangeFailureTests
         var reading = before
             .ContinueWith(_ => rig.BeginRead("a"), TaskContinuationOptions.ExecuteSynchronously)
             .Unwrap();
-        KeyWrite[] writes = [RangeRig.Put("a", "1"), RangeRig.Put("b", "1")];
-        var writing = rig.Begin(writes);
-        writes[1] = writes[1] with { ContentType = null! }; // as damaged memory would
+        var writing = rig.Begin(RangeRig.Put("a", "1"), RangeRig.Put("b", "1"));
+        rig.DamageNewestProposal(payload => payload[..^1]);
         rig.Flush();
 
         Assert.Null(before.Answered().Failure);

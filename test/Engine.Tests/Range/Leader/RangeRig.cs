@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using GrainDb.Engine.Memory;
 using GrainDb.Engine.Ranges;
@@ -176,6 +177,25 @@ internal sealed class RangeRig
     {
         while (_flushes.TryDequeue(out var flush))
             flush();
+    }
+
+    /// <summary>
+    /// Changes the payload from which the leader will apply its newest proposal, as damaged memory would. The log has
+    /// its own copy.
+    /// </summary>
+    public void DamageNewestProposal(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> damage)
+    {
+        var newest = PendingOf(ProposalsOf(Leader)).Last();
+        SetPayload(newest, damage(newest.Payload));
+
+        [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_proposals")]
+        static extern ref ProposalQueue ProposalsOf(RangeLeader leader);
+
+        [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_pending")]
+        static extern ref Queue<Proposal> PendingOf(ProposalQueue proposals);
+
+        [UnsafeAccessor(UnsafeAccessorKind.Method, Name = $"set_{nameof(Proposal.Payload)}")]
+        static extern void SetPayload(Proposal proposal, ReadOnlyMemory<byte> payload);
     }
 
     public static KeyWrite Put(

@@ -25,9 +25,8 @@ public sealed class ParticipantFailureTests
         var (id, prepared) = rig.Prepared(RangeRig.Put("k", "1"));
         var waiting = rig.BeginRead("k");
         var resolving = rig.BeginResolve(id, prepared);
-        KeyWrite[] writes = [RangeRig.Put("other", "1")];
-        var writing = rig.Range.Begin(writes);
-        writes[0] = writes[0] with { ContentType = null! }; // as damaged memory would
+        var writing = rig.Range.Begin(RangeRig.Put("other", "1"));
+        rig.Range.DamageNewestProposal(payload => payload[..^1]);
         rig.Range.Flush();
 
         Assert.Null(resolving.Answered());

@@ -147,7 +147,7 @@ public sealed class TransactionRecordTests
                 Records.Bytes(output =>
                     CommitCodec.Encode(
                         new(new(new(0x11), 0x22), new(0x33), new("k", 0x55, default), Existed: true),
-                        [new KeyWrite("b"u8.ToArray(), WriteKind.Delete, default, "", default, null)],
+                        new[] { new KeyWrite("b"u8.ToArray(), WriteKind.Delete, default, "", default, null) },
                         new(0x99),
                         output
                     )
@@ -170,7 +170,7 @@ public sealed class TransactionRecordTests
                 Records.Bytes(output =>
                     CommitCodec.Encode(
                         new(new(new(0x11), 0x22), new(0x33), null, Existed: false, new RangeId(7), new RangeId(8)),
-                        [new KeyWrite("b"u8.ToArray(), WriteKind.Delete, default, "", default, null)],
+                        new[] { new KeyWrite("b"u8.ToArray(), WriteKind.Delete, default, "", default, null) },
                         new(0x99),
                         output
                     )
