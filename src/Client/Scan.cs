@@ -48,7 +48,7 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
         private set;
     }
 
-    /// <summary>Whether it parses values before the caller comes to them. False in a transaction, and for bytes.</summary>
+    /// <summary>Whether it parses values before the caller needs them. False in a transaction, and for bytes.</summary>
     internal bool ParsesAhead { get; init; }
 
     /// <inheritdoc/>

@@ -49,8 +49,6 @@ for side in "${sides[@]}"; do [[ $side =~ ^(graindb|postgres)$ ]] || usage; done
 log=$scratch/graindb.log
 [ -z "${LOGS:-}" ] || trap 'mkdir -p "$LOGS" && cp "$scratch"/*.log "$LOGS" || true; end_peers' EXIT
 
-seconds_since() { awk "BEGIN { printf \"%.1f\", ($(now) - $1) / 1000 }"; } # ms
-
 load() {
     local chore began
     for chore in load build; do
@@ -68,8 +66,7 @@ open_graindb() { # the directory of kept rows
     else
         "$program" init --data "$scratch/graindb" >/dev/null
     fi
-    GRAINDB_ENDPOINT=$(urls "$BASE_PORT" | sed s/http/https/g) GRAINDB_KEY=$(cat "$scratch/graindb/admin.key")
-    export GRAINDB_ENDPOINT GRAINDB_KEY GRAINDB_CA=$scratch/graindb/ca.pem
+    export_connection
     connection="$GRAINDB_ENDPOINT;Key=$GRAINDB_KEY;CA=$GRAINDB_CA"
     start_nodes
     if [ ! -d "$1" ]; then
@@ -94,14 +91,6 @@ open_postgres() { # the directory of kept rows
     load
     sql -c CHECKPOINT
     [ -z "$1" ] || { pg_basebackup -D "$1.partial" -c fast && mv "$1.partial" "$1"; }
-}
-
-stop_side() {
-    # shellcheck disable=SC2086 # a list of ids. PostgreSQL waits for its clients after SIGTERM, but not after SIGINT
-    kill "-$([ "$side" = postgres ] && echo INT || echo TERM)" ${group[$side]} 2>/dev/null || true
-    # shellcheck disable=SC2086
-    wait ${group[$side]} || true
-    group[$side]=''
 }
 
 watch_lag() { while sleep 1; do index_lag orders || true; done 2>/dev/null; }

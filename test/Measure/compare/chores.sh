@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2153,SC2154 # compare-grown.sh and peers.sh set the variables
 # For compare-grown.sh: its chores. The function do_SIDE_CHORE is measured, and before_* and after_* are not. A chore
 # without such a function is a case of GrownChores.cs. A step returns by $deadline, and its last line is its result.
+# measure-bulk.sh starts and stops its nodes with these functions too.
 # Steps run as conditions, where `set -e` does not hold, so their commands are joined by &&.
 
 benchmarks=$repository/test/Tools/Benchmarks/$built/GrainDb.Benchmarks
@@ -15,6 +16,8 @@ step() { # before|do|after chore
 }
 
 now() { echo $((${EPOCHREALTIME/[.,]/} / 1000)); } # in ms
+
+seconds_since() { awk "BEGIN { printf \"%.2f\", ($(now) - $1) / 1000 }"; } # ms
 
 bounded() { timeout --foreground "$(((deadline - $(now)) / 1000 + 1))" "$@"; } # command...
 
@@ -40,6 +43,19 @@ start_nodes() {
     mkdir -p "$scratch/backups"
     for node in 0 1 2; do start_node $node; done
     for node in 0 1 2; do await ask graindb $node '/health/ready?include=replicas'; done
+}
+
+export_connection() { # as the command reads it
+    GRAINDB_ENDPOINT=$(urls "$BASE_PORT" | sed s/http/https/g) GRAINDB_KEY=$(cat "$scratch/graindb/admin.key")
+    export GRAINDB_ENDPOINT GRAINDB_KEY GRAINDB_CA=$scratch/graindb/ca.pem
+}
+
+stop_side() {
+    # shellcheck disable=SC2086 # a list of ids. PostgreSQL waits for its clients after SIGTERM, but not after SIGINT
+    kill "-$([ "$side" = postgres ] && echo INT || echo TERM)" ${group[$side]} 2>/dev/null || true
+    # shellcheck disable=SC2086
+    wait ${group[$side]} || true
+    group[$side]=''
 }
 
 stop_last() { # signal: the third process of this side

@@ -58,6 +58,13 @@ if (args is ["grown", var side, var connection, var rows, var chore])
     return 0;
 }
 
+// test/Measure/measure-bulk.sh runs this.
+if (args is ["bulk", var shape, var count, var way, var work])
+{
+    await BulkWays.RunAsync(shape, int.Parse(count), way, work);
+    return 0;
+}
+
 // test/Measure/compare-claims.sh runs this.
 if (args is ["claim-mixes", var target, var rounds, var seconds, .. var names])
 {

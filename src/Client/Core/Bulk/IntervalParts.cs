@@ -1,8 +1,8 @@
 namespace GrainDb.Client.Core.Bulk;
 
 /// <summary>
-/// Cuts the keys of a long deletion where ranges begin, so that each part has one leader. The bounds may be outdated: a part
-/// then spans several ranges, which costs time but changes no result.
+/// Cuts the keys of a long deletion where ranges begin, so that each part has one leader. The bounds may be outdated: a
+/// part then spans several ranges, which costs time but changes no result.
 /// </summary>
 internal static class IntervalParts
 {

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Engine.Tests.Keys;
 
-/// <summary>Counts over six ranges, which begin at "", "b" and so on to "f", and answer when the test says so.</summary>
+/// <summary>Counts over six ranges, which begin at "" and at "b" to "f", and answer when the test says so.</summary>
 public sealed class CountPlanTests : IRangeScans, IDisposable
 {
     private const int Many = QueryLimits.MaxExaminedKeys;

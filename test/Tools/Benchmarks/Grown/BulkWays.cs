@@ -1,0 +1,130 @@
+using System.Diagnostics;
+using System.Net.Http.Json;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
+using GrainDb.Benchmarks.Client;
+using GrainDb.Client;
+
+namespace GrainDb.Benchmarks.Grown;
+
+/// <summary>
+/// Work on all rows of a keyspace, through the client and over plain HTTP. It finds the database as the command does,
+/// by the environment, and uses only what the client of 0.7.0 has too.
+/// </summary>
+internal static class BulkWays
+{
+    private const string Table = GrownOrders.Table;
+    private const long ScatteringPrime = 1_000_003;
+    private const int LargeBytes = 20_000;
+
+    /// <summary>Prints the chore's number of rows, and its seconds without the program's start.</summary>
+    public static Task RunAsync(string shape, int rows, string way, string chore)
+    {
+        var numbers = Enumerable
+            .Range(0, rows)
+            .Select(place => shape == "random" ? (int)(place * ScatteringPrime % rows) : place);
+        return shape switch
+        {
+            "tiny" => RunAsync(numbers, number => new Tiny(1_000_000 + number), way, chore),
+            "large" => RunAsync(numbers, number => new Large(number, TextOf(number)), way, chore),
+            _ => RunAsync(numbers, new GrownOrders(rows).Of, way, chore),
+        };
+    }
+
+    /// <summary>Random letters, because a repeated text would compress to nothing.</summary>
+    private static string TextOf(int number) => new Random(number).GetString("abcdefghijklmnop", LargeBytes);
+
+    private static async Task RunAsync<T>(IEnumerable<int> numbers, Func<int, T> valueOf, string way, string chore)
+    {
+        var rows = numbers.Select(number => (Key: Order.KeyOf(number), Value: valueOf(number)));
+        var endpoints = Variable("ENDPOINT");
+        using var client = new GrainDbClient($"{endpoints};Key={Variable("KEY")};CA={Variable("CA")}");
+        using var http = Connect(new(endpoints.Split(',')[0]));
+        var table = client.Keyspace<T>(Table);
+        await table.GetAsync(Order.KeyOf(0));
+        (await http.GetAsync("/health/live")).EnsureSuccessStatusCode();
+
+        var clock = Stopwatch.StartNew();
+        var done = (way, chore) switch
+        {
+            ("client", "load") => await table.PutManyAsync(rows.Select(row => ((Key)row.Key, row.Value))),
+            ("client", "count") => await table.CountAsync(KeyRange.All),
+            ("client", "read") => await table.ScanAsync().LongCountAsync(),
+            ("client", "delete") => await table.DeleteRangeAsync(KeyRange.All),
+            ("http", "load") => await PostAsync(http, rows, perRequest: typeof(T) == typeof(Large) ? 50 : 1_000),
+            ("http", "count") => await AddPagesAsync(http, HttpMethod.Get, $"count/{Table}?", "count"),
+            ("http", "read") => await AddPagesAsync(http, HttpMethod.Get, $"kv/{Table}?limit=4000&", "items"),
+            ("http", "delete") => await AddPagesAsync(http, HttpMethod.Post, $"delete/{Table}?all=true&", "deleted"),
+            ("command", "file") => WriteLines(rows, Variable("ROWS_FILE")),
+            _ => throw new ArgumentException($"There is no chore {chore} for {way}.", nameof(chore)),
+        };
+        Console.WriteLine($"{done} {clock.Elapsed.TotalSeconds:0.00}");
+    }
+
+    private static string Variable(string name) => Environment.GetEnvironmentVariable($"GRAINDB_{name}")!;
+
+    private static HttpClient Connect(Uri node)
+    {
+        var handler = new SocketsHttpHandler { UseProxy = false };
+        handler.SslOptions.CertificateChainPolicy = new()
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
+        handler.SslOptions.CertificateChainPolicy.CustomTrustStore.ImportFromPemFile(Variable("CA"));
+        var http = new HttpClient(handler) { BaseAddress = node };
+        http.DefaultRequestHeaders.Authorization = new("Bearer", Variable("KEY"));
+        return http;
+    }
+
+    private static async Task<long> PostAsync<T>(HttpClient http, IEnumerable<(string, T)> rows, int perRequest)
+    {
+        var stored = 0L;
+        foreach (var batch in rows.Chunk(perRequest))
+        {
+            var writes = batch.Select(row => new { put = new Put<T>(Table, row.Item1, row.Item2) });
+            using var answer = await http.PostAsJsonAsync("/v1/transact", new { writes });
+            var result = await answer.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonElement>();
+            stored += result.GetProperty("committed").GetBoolean() ? batch.Length : 0;
+        }
+
+        return stored;
+    }
+
+    /// <summary>Follows the cursor, and adds up a member that is a number or a list.</summary>
+    private static async Task<long> AddPagesAsync(HttpClient http, HttpMethod method, string route, string member)
+    {
+        var (sum, query) = (0L, "");
+        while (true)
+        {
+            using var request = new HttpRequestMessage(method, $"/v1/{route}{query}".TrimEnd('?', '&'));
+            using var answer = await http.SendAsync(request);
+            using var page = JsonDocument.Parse(await answer.EnsureSuccessStatusCode().Content.ReadAsStreamAsync());
+            var found = page.RootElement.GetProperty(member);
+            sum += found.ValueKind == JsonValueKind.Array ? found.GetArrayLength() : found.GetInt64();
+            if (!page.RootElement.TryGetProperty("cursor", out var cursor))
+                return sum;
+            query = $"cursor={cursor}";
+        }
+    }
+
+    private static long WriteLines<T>(IEnumerable<(string, T)> rows, string path)
+    {
+        using var file = File.CreateText(path);
+        var written = 0L;
+        foreach (var (key, json) in rows)
+        {
+            file.WriteLine(JsonSerializer.Serialize(new { key, json }));
+            written++;
+        }
+
+        return written;
+    }
+
+    /// <summary>Twenty bytes of JSON.</summary>
+    private sealed record Tiny(int Quantity);
+
+    private sealed record Large(int Number, string Text);
+
+    private sealed record Put<T>(string Keyspace, string Key, T Json);
+}
