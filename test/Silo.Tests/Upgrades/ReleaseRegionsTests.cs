@@ -16,10 +16,15 @@ public sealed class ReleaseRegionsTests
         await using var server = new ReleaseServer(archive, ("Regions", "eu,us,ap"));
         await server.ReadyAsync();
 
+        var settled = archive.Answers().Select(answer => answer with { Body = WithReaders(answer.Body) }).ToList();
         foreach (var node in server.Urls.Keys)
         {
             server.Node = node;
-            await server.AssertAnswersAsync(archive.Answers());
+            if (!settled.SequenceEqual(archive.Answers()))
+                await server.UntilAsync("/v1/keyspaces/system.lost", lost =>
+                    lost.GetProperty("generation").GetInt32() > 1
+                );
+            await server.AssertAnswersAsync(settled);
         }
 
         await server.SendAsync(
@@ -37,4 +42,15 @@ public sealed class ReleaseRegionsTests
         await server.SendAsync(HttpMethod.Put, "/v1/kv/users/us%2Fgrace?consistency=regions=2", "1", "text/plain");
         Assert.Contains("ap1=ok", server.LastHeaders["GrainDb-Replicas"], StringComparison.Ordinal);
     }
+
+    /// <summary>
+    /// <c>system.lost</c> gets its readers in the background, a moment after a failover has made it. One archive was
+    /// written within that moment, so its nodes go on and add them.
+    /// </summary>
+    private static string WithReaders(string keyspaces) =>
+        keyspaces.Replace(
+            """1,"regions":{"home":"us","survive":"node","readers":[],"rules":[]}},{"name":"system.meta",""",
+            """2,"regions":{"home":"us","survive":"node","readers":["eu","ap"],"rules":[]}},{"name":"system.meta",""",
+            StringComparison.Ordinal
+        );
 }

@@ -225,7 +225,7 @@ internal sealed class ReleaseServer : IAsyncDisposable
     private Task UntilReadyAsync(string index) =>
         UntilAsync(index, found => found.GetProperty("state").GetString() == "ready");
 
-    private async Task UntilAsync(string path, Func<JsonElement, bool> holds)
+    public async Task UntilAsync(string path, Func<JsonElement, bool> holds)
     {
         using var limit = new CancellationTokenSource(Hanging.Limit);
         using var looks = new PeriodicTimer(TimeSpan.FromMilliseconds(100));

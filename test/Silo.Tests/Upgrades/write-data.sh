@@ -730,6 +730,7 @@ regions() {
     json 202 POST /v1/regions/ap/failover "{$failover,\"acceptLossAfter\":$cut}"
     await_operations
     await answers '/v1/conflicts?keyspace=bank' '.missing == [] and (.conflicts | length) == 1'
+    await answers /v1/keyspaces/system.lost '.regions.readers | length == 2'
 
     note answers.jsonl /v1/keyspaces /v1/kv/{users,moved,bank/ada,carts/one} /v1/history/bank/ada \
         '/v1/conflicts?keyspace=bank' /v1/orders/us:one /v1/sagas/us:one/history /v1/inventory/apple
