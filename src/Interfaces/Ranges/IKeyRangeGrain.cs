@@ -53,6 +53,11 @@ public interface IKeyRange
     [Alias("import")]
     ValueTask<Failure?> ImportAsync(RangeImport request);
 
+    /// <summary>Adds entries to an index that is being built; returns when they are durable. Idempotent.</summary>
+    /// <returns>Null on success; <c>SnapshotTooOld</c> if garbage was collected up to their timestamp.</returns>
+    [Alias("add-entries")]
+    ValueTask<Failure?> AddEntriesAsync(RangeEntries request);
+
     /// <summary>Prepares a part of a transaction. Idempotent by transaction.</summary>
     [Alias("prepare")]
     ValueTask<PrepareResult> PrepareAsync(RangePrepare request);

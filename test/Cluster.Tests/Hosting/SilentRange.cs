@@ -42,6 +42,8 @@ internal abstract class SilentRange : IKeyRangeGrain, IRangeLeaderGrain
 
     public ValueTask<ExportPage> ExportAsync(RangeExport request) => throw Unexpected();
 
+    public ValueTask<Failure?> AddEntriesAsync(RangeEntries request) => throw Unexpected();
+
     public ValueTask<Failure?> ImportAsync(RangeImport request) => throw Unexpected();
 
     public ValueTask<RangeDecision> FindLastCommitAsync() => throw Unexpected();

@@ -32,6 +32,9 @@ internal abstract class LeaderOperations : IKeyRange
     public ValueTask<Failure?> ImportAsync(RangeImport request) =>
         AskAsync(request, static (leader, asked) => leader.ImportAsync(asked));
 
+    public ValueTask<Failure?> AddEntriesAsync(RangeEntries request) =>
+        AskAsync(request, static (leader, asked) => leader.AddEntriesAsync(asked));
+
     public ValueTask<PrepareResult> PrepareAsync(RangePrepare request) =>
         AskAsync(request, static (leader, asked) => leader.PrepareAsync(asked));
 

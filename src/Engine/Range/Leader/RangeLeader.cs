@@ -185,6 +185,10 @@ internal sealed partial class RangeLeader
         _leadership.WithRoomAsync(request, import => VersionImport.RunAsync(_leadership, _proposals, import));
 
     /// <inheritdoc/>
+    public ValueTask<Failure?> AddEntriesAsync(RangeEntries request) =>
+        _leadership.WithRoomAsync(request, entries => new EntryFile(_leadership, _proposals, entries).LogAsync());
+
+    /// <inheritdoc/>
     public ValueTask<Failure?> RefreshAsync(RangeRefresh request) => _reader.RefreshAsync(request);
 
     /// <inheritdoc/>

@@ -33,6 +33,7 @@ internal sealed class RangeRig
     private readonly Queue<Action> _flushes = new();
     private readonly IdempotencyBounds _idempotency;
     private readonly RangeGrowth? _growth;
+    private readonly string _keyspace;
     private byte _nonce;
 
     public RangeRig(
@@ -42,9 +43,11 @@ internal sealed class RangeRig
         IdempotencyBounds? idempotency = null,
         RangeGrowth? growth = null,
         bool lingers = false,
-        Lane? lane = null
+        Lane? lane = null,
+        string? keyspace = null
     )
     {
+        _keyspace = keyspace ?? Descriptor.Keyspace;
         _growth = growth;
         _idempotency = idempotency ?? IdempotencyBounds.Default;
         Disk = disk;
@@ -146,6 +149,7 @@ internal sealed class RangeRig
         new(
             Descriptor with
             {
+                Keyspace = _keyspace,
                 Growth = _growth,
             },
             KeyspacePartitioning.Range,
@@ -242,7 +246,8 @@ internal sealed class RangeRig
     }
 
     /// <summary>The process is killed; another one opens what is on the disk.</summary>
-    public RangeRig Restart(FaultyFileSystem disk) => new(disk, Time, Replica.Options.Capacity, _idempotency, _growth);
+    public RangeRig Restart(FaultyFileSystem disk) =>
+        new(disk, Time, Replica.Options.Capacity, _idempotency, _growth, keyspace: _keyspace);
 
     /// <summary>The only voter never calls anybody.</summary>
     internal sealed class NoPeers : IReplicaTransport
