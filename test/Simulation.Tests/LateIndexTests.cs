@@ -20,12 +20,12 @@ public sealed class LateIndexTests : IDisposable
     /// <summary>The last rows match, so that a scan passes all others.</summary>
     private static readonly QueryRequest Rare = Query("{'path':'$.n','eq':1}", order: null, limit: 20);
 
-    // Each entry takes a transaction of its own, so the index is slow. A scan of all rows takes 150 slices.
+    // Each entry takes a transaction of its own, so the index is slow. A scan of all rows takes over 120 slices.
     private readonly CalmQueries _calm = new(seed: 1, partitions: 0, change: profile =>
         profile with
         {
             IndexBatch = 1,
-            Capacity = new() { SliceRows = 10 },
+            Capacity = new() { SliceRows = 3 },
         }
     );
 

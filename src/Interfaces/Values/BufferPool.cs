@@ -15,9 +15,17 @@ internal static class BufferPool
         maxArraysPerBucket: 2
     );
 
+    /// <summary>The simulator sets it, so that whoever still reads a returned buffer gets wrong bytes.</summary>
+    public static bool OverwritesReturned { get; set; }
+
     public static byte[] Rent(int bytes) => PoolOf(bytes).Rent(bytes);
 
-    public static void Return(byte[] buffer) => PoolOf(buffer.Length).Return(buffer);
+    public static void Return(byte[] buffer)
+    {
+        if (OverwritesReturned)
+            buffer.AsSpan().Fill(0xDB);
+        PoolOf(buffer.Length).Return(buffer);
+    }
 
     private static ArrayPool<byte> PoolOf(int bytes) => bytes <= MaxSharedBytes ? ArrayPool<byte>.Shared : Large;
 }

@@ -103,7 +103,7 @@ public sealed class UnreadableTests
         rig.Checkpoint();
         var layers = ((IRunOwner)rig.Replica).Stack!.Layers;
         var file = layers.Runs[0].Files[0];
-        var root = new RunBlock(layers.Directory.Read(file, file.Root, ReadMode.PastCache, isIndex: true)!);
+        var root = layers.Directory.ReadBlock(file, file.Root, ReadMode.PastCache)!.Value;
         rig.Disk.FlipBit($"/eventual/{WalFileNames.Run(file.Id)}", root[0].Filter.Offset, bit: 0);
         Assert.Equal(EventualOutcome.Unable, rig.Replica.Read(new(Id, 1, "key1"u8.ToArray())).Outcome);
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Simulation.Core;
 
@@ -19,6 +20,7 @@ internal sealed class World
 
     public World(int seed, Trace trace)
     {
+        BufferPool.OverwritesReturned = true;
         _seed = seed;
         Trace = trace;
     }

@@ -104,23 +104,23 @@ internal sealed partial class EventualStore
         IEnumerable<KeyedState> InRuns(StoreView runs)
         {
             // The first cursor skips blocks without a dead state, and one of those may have a key's newest version.
-            var cursor = runs.NewCursor(ReadMode.PastCache, part => Passes(part.FirstExpiry));
-            var newest = runs.NewCursor(ReadMode.PastCache);
+            using var cursor = runs.NewWalk(ReadMode.PastCache, part => Passes(part.FirstExpiry));
+            using var newest = runs.NewWalk(ReadMode.PastCache);
             cursor.Seek(
                 StateRows.KeyOf(first, after.GetValueOrDefault().Span),
                 after is null ? Timestamp.Max : Timestamp.Zero
             );
-            for (; cursor.IsValid; cursor.SkipTo(cursor.Key.Span, Timestamp.Zero))
+            for (; cursor.IsValid; cursor.NextKey())
             {
-                if (cursor.Head.ExpiresAt.IsZero || !Passes(cursor.Head.ExpiresAt))
+                if (cursor.ExpiresAt.IsZero || !Passes(cursor.ExpiresAt))
                     continue;
-                var key = StateRows.UserKeyOf(cursor.Key.Span);
+                var key = StateRows.UserKeyOf(cursor.Key);
                 bool isPresent;
                 lock (gate)
                     isPresent = (table.Find(key) ?? frozen?.Find(key)) is null;
                 if (isPresent)
                 {
-                    newest.Seek(cursor.Key.Span, Timestamp.Max);
+                    newest.Seek(cursor.Key, Timestamp.Max);
                     isPresent = newest.Timestamp == cursor.Timestamp;
                 }
 
@@ -225,7 +225,8 @@ internal sealed partial class EventualStore
     private bool TryFindWithoutFilters(ReadOnlyMemory<byte> key, out StoredKey? stored)
     {
         using var view = OpenRuns()!;
-        var (cursor, row) = (view.NewCursor(ReadMode.ThroughCache), StateRows.KeyOf(StateTable.LeafOf(key), key.Span));
+        using var cursor = view.NewWalk(ReadMode.ThroughCache);
+        var row = StateRows.KeyOf(StateTable.LeafOf(key), key.Span);
         try
         {
             cursor.Seek(row, Timestamp.Max);
@@ -271,12 +272,12 @@ internal sealed partial class EventualStore
         var (end, areAll) = (StateRows.KeyOf(leaf + 1, []), true);
         foreach (var run in view?.Layers.Runs ?? [])
         {
-            var cursor = new RunCursor(view!.Layers.Directory, run, ReadMode.ThroughCache)
+            using var cursor = new RunCursor(view!.Layers.Directory, run, ReadMode.ThroughCache)
             {
                 SkippedDamage = _ => areAll = false,
             };
             for (cursor.Seek(StateRows.KeyOf(leaf, []), Timestamp.Max); cursor.IsBefore(end); cursor.Next())
-                keys.Add(StateRows.UserKeyOf(cursor.Key.Span));
+                keys.Add(StateRows.UserKeyOf(cursor.Key));
         }
 
         return ([.. keys.Distinct(KeyComparer.Instance).Order(KeyComparer.Instance)], areAll);
@@ -307,15 +308,16 @@ internal sealed partial class EventualStore
 
     private static IEnumerable<KeyedState> LeafOfRuns(StoreView view, int index, ReadOnlyMemory<byte>? after)
     {
-        var (cursor, end) = (view.NewCursor(ReadMode.ThroughCache), StateRows.KeyOf(index + 1, []));
+        using var cursor = view.NewWalk(ReadMode.ThroughCache);
+        var end = StateRows.KeyOf(index + 1, []);
         cursor.Seek(
             StateRows.KeyOf(index, after.GetValueOrDefault().Span),
             after is null ? Timestamp.Max : Timestamp.Zero
         );
-        for (; cursor.IsBefore(end); cursor.SkipTo(cursor.Key.Span, Timestamp.Zero))
+        for (; cursor.IsBefore(end); cursor.NextKey())
         {
             if (StateRows.Read(cursor.Read()) is { } stored)
-                yield return new(StateRows.UserKeyOf(cursor.Key.Span), stored);
+                yield return new(StateRows.UserKeyOf(cursor.Key), stored);
         }
     }
 

@@ -115,12 +115,12 @@ internal sealed class FollowerReader(
                     { } failure
                 )
                     return ScanResult.Failed(failure);
-                walk.Begin(versions => isMore = page.ReadSlice(versions, at));
+                page.BeginSlice(walk, at, versions => isMore = page.ReadSlice(versions, at));
             }
 
             if (await walk.EndAsync() is { } unread)
                 return ScanResult.Failed(unread);
-            if (!isMore || !page.Sift())
+            if (!isMore)
             {
                 return new ScanResult
                 {

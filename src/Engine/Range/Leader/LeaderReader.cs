@@ -172,13 +172,15 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 {
                     at = chosen;
                     var window = NoteReader(request.Reader, at);
-                    walk.Begin(versions => isMore = ScanSlice(versions, page, at, window, ref uncertain));
+                    page.BeginSlice(walk, at, versions =>
+                        isMore = ScanSlice(versions, page, at, window, ref uncertain)
+                    );
                 }
             }
 
             if (await walk.EndAsync() is { } unread)
                 return ScanResult.Failed(unread);
-            if (!isMore || !page.Sift())
+            if (!isMore)
                 break;
 
             await ready;

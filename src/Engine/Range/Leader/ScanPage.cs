@@ -12,7 +12,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>A page of a scan, which is filled slice by slice.</summary>
-internal sealed class ScanPage
+internal sealed class ScanPage : IRowSink
 {
     /// <summary>The initial capacity in rows.</summary>
     private const int UsualRows = 128;
@@ -23,16 +23,20 @@ internal sealed class ScanPage
     /// <summary>Finding a single key costs about as much as passing so many rows.</summary>
     private const int RowsPerLookup = 4;
 
+    /// <summary>A slice in the lane has so many times the usual rows, so that it takes about a millisecond.</summary>
+    private const int SliceFactorOfFilter = 4,
+        SliceFactorOfCount = 32;
+
     private readonly KeyspacePartitioning _partitioning;
-    private readonly List<MvccRow> _slice = [];
     private readonly RowSieve? _sieve;
     private readonly int _sliceRows;
+    private readonly int _longSliceRows;
     private readonly TimeBudget? _patience;
     private int _bytesLeft;
     private int _slices;
     private int _examined;
     private int _lookedUp;
-    private MvccScanResult? _unsifted;
+    private RowCopier _copier;
 
     public ScanPage(
         RangeScan request,
@@ -48,6 +52,12 @@ internal sealed class ScanPage
         _bytesLeft = request.MaxBytes;
         _sieve = request.Values is { } values ? new(values) : null;
         _sliceRows = capacity.SliceRows;
+        _longSliceRows = request switch
+        {
+            { Values: not null } => _sliceRows * SliceFactorOfFilter,
+            { CountOnly: true } => _sliceRows * SliceFactorOfCount,
+            _ => _sliceRows,
+        };
         _patience = request.Patience is { } patience ? new(time, patience) : null;
     }
 
@@ -83,9 +93,6 @@ internal sealed class ScanPage
 
     private bool TakesAll => Request is { Filter: null, LeasedOnly: false, Values: null };
 
-    /// <summary>Whether the page keeps so few rows of a slice that it is cheaper to copy only those.</summary>
-    private bool CopiesLate => Request.CountOnly || _sieve is not null;
-
     private int RowsLeft => Request.Limit - Items.Count - Counted;
 
     private bool IsFull => RowsLeft <= 0 || _bytesLeft <= 0 || _sieve is { IsSpent: true };
@@ -95,37 +102,63 @@ internal sealed class ScanPage
 
     public DigestRow[]? ToDigest() => _sieve?.ToDigest();
 
-    /// <summary>Adds a slice of rows to the page. Those of a query wait for <see cref="Sift"/>.</summary>
+    /// <summary>Begins a slice. One that filters values or counts must not hold up the range's writes.</summary>
+    /// <param name="walk">The walk of this page.</param>
+    /// <param name="at">The snapshot.</param>
+    /// <param name="slice">Calls <see cref="ReadSlice"/>.</param>
+    public void BeginSlice(SlicedWalk walk, Timestamp at, Action<IVersionWalks> slice)
+    {
+        if (Request.Keys is null && (_sieve is not null || Request.CountOnly))
+            walk.BeginWithoutGate(at, slice);
+        else
+            walk.Begin(slice);
+    }
+
+    /// <summary>Adds a slice of rows to the page.</summary>
     /// <returns>Whether another slice may be needed.</returns>
     public bool ReadSlice(IVersionWalks store, Timestamp at)
     {
         _slices++;
         if (Request.Keys is { } keys)
             return LookUpSlice(store, keys, at);
-        var limit = TakesAll ? Math.Min(_sliceRows, RowsLeft) : _sliceRows;
-        var isKeysOnly = Request is { KeysOnly: true, Values: null };
-        _slice.Clear();
-        _slice.EnsureCapacity(Math.Min(limit, UsualRows));
+        var isLong = _slices > SlicesAtOnce;
+        var limit = isLong ? _longSliceRows : _sliceRows;
+        if (TakesAll)
+            limit = Math.Min(limit, RowsLeft);
+        var onlyCounts = TakesAll && Request.CountOnly;
+        if (TakesAll && !Request.CountOnly)
+            Items.EnsureCapacity(Math.Min(limit, UsualRows));
+        var isKeysOnly = _sieve is null && (Request.KeysOnly || Request.CountOnly);
         var slice = store.Scan(
-            new(Start, End, at, limit, _bytesLeft, Request.Reverse, isKeysOnly)
-            {
-                Borrows = CopiesLate,
-                IsOfLongScan = _slices > SlicesAtOnce,
-            },
-            _slice
+            new(Start, End, at, limit, _bytesLeft, Request.Reverse, isKeysOnly) { IsOfLongScan = isLong },
+            onlyCounts ? null : this
         );
-        if (_sieve is null)
-            return AddSlice(slice);
-        _unsifted = slice;
-        return true;
+        if (onlyCounts)
+            Counted += slice.Rows;
+        _examined += slice.Examined;
+        ResumeKey = slice.ResumeKey;
+        if (ResumeKey is null)
+            return false;
+        if (Request.Reverse)
+            End = ResumeKey;
+        else
+            Start = ResumeKey;
+        return !IsFull && _sieve is not { HasRefused: true } && _examined < MaxExaminedVersions && !IsLate;
     }
 
-    /// <summary>Evaluates a query's filter on the last slice. Call it without the gate.</summary>
-    /// <returns>Whether another slice may be needed.</returns>
-    public bool Sift()
+    /// <returns>False if the row belongs to the next page.</returns>
+    bool IRowSink.TryTake(in MvccRow row, bool isBorrowed)
     {
-        (var slice, _unsifted) = (_unsifted, null);
-        return slice is not { } rows || AddSlice(rows);
+        if (IsFull)
+            return false;
+        var passes = Passes(row.Key);
+        if (!(_sieve?.Takes(row, RoutingKey.ToUserKey(_partitioning, row.Key.Span), passes) ?? passes))
+            return _sieve is not { HasRefused: true };
+        if (Request.CountOnly)
+            Counted++;
+        else
+            Take(isBorrowed ? _copier.Copy(row) : row);
+        return true;
     }
 
     /// <summary>Adds the rows of the next of <see cref="RangeScan.Keys"/>.</summary>
@@ -140,49 +173,6 @@ internal sealed class ScanPage
         }
 
         return _lookedUp < keys.Length && !IsFull && !IsLate;
-    }
-
-    private bool AddSlice(MvccScanResult slice)
-    {
-        var resumeKey = slice.ResumeKey;
-        _examined += slice.Examined;
-        if (TakesAll && !Request.CountOnly)
-            Items.EnsureCapacity(Items.Count + _slice.Count);
-        foreach (var row in _slice)
-        {
-            if (IsFull || !TryAdd(row))
-            {
-                // The rest of the slice belongs to the next page.
-                ResumeKey = Request.Reverse ? KeyAfter(row.Key) : row.Key.ToArray();
-                return false;
-            }
-        }
-
-        if (resumeKey is null)
-        {
-            ResumeKey = null;
-            return false;
-        }
-
-        ResumeKey = resumeKey;
-        if (Request.Reverse)
-            End = resumeKey;
-        else
-            Start = resumeKey;
-
-        return !IsFull && _examined < MaxExaminedVersions && !IsLate;
-    }
-
-    private bool TryAdd(MvccRow row)
-    {
-        var passes = Passes(row.Key);
-        if (!(_sieve?.Takes(row, RoutingKey.ToUserKey(_partitioning, row.Key.Span), passes) ?? passes))
-            return _sieve is not { HasRefused: true };
-        if (Request.CountOnly)
-            Counted++;
-        else
-            Take(CopiesLate ? VersionScans.Copy(row) : row);
-        return true;
     }
 
     private void Take(MvccRow row)
@@ -203,10 +193,4 @@ internal sealed class ScanPage
 
     private bool Passes(ReadOnlyMemory<byte> routingKey) =>
         Request.Filter is not { } filter || filter.Contains(RoutingKey.ToUserKey(_partitioning, routingKey).Span);
-
-    /// <summary>
-    /// Returns the smallest key above <paramref name="key"/>. An interval with this exclusive end includes the key
-    /// itself.
-    /// </summary>
-    private static byte[] KeyAfter(ReadOnlyMemory<byte> key) => [.. key.Span, 0];
 }

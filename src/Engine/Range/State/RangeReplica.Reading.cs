@@ -4,12 +4,16 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.State;
 
 /// <summary>Reads the replica's versions where that may need the disk.</summary>
 internal sealed partial class RangeReplica
 {
+    /// <summary>The record of the last split that was applied, finished or not. Read it under the gate.</summary>
+    internal Lsn NewestSplit => _state.Splits.Count > 0 ? _state.Splits.Last().Lsn : _lastSplit;
+
     /// <summary>Walks over the versions on this thread, which blocks. Call it without the gate.</summary>
     /// <param name="walk">Also gets the GC threshold.</param>
     internal T Walk<T>(Func<IVersionWalks, Timestamp, T> walk)

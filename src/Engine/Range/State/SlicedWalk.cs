@@ -1,7 +1,10 @@
 using System.Diagnostics;
+using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.State;
 
@@ -21,6 +24,7 @@ internal sealed class SlicedWalk(RangeReplica replica, int slicesAtOnce = Sliced
     private int _slices;
     private Lane? _entered;
     private (StoreView View, Action<IVersionWalks> Slice)? _unread;
+    private TableSlice? _unreadTable;
 
     /// <summary>Whether requests wait for it, so that it goes first in the lane.</summary>
     public bool IsUrgent { get; init; }
@@ -42,11 +46,33 @@ internal sealed class SlicedWalk(RangeReplica replica, int slicesAtOnce = Sliced
             slice(new TableWalks(replica.Store.Table));
     }
 
-    /// <summary>Runs the slice that was begun, if it may need the disk.</summary>
+    /// <summary>As <see cref="Begin"/>, for a slice that is too long for the gate even without the disk.</summary>
+    /// <param name="oldest">The lowest timestamp at which it reads.</param>
+    /// <param name="slice">Runs in <see cref="EndAsync"/>. If that fails, the slice may have missed versions.</param>
+    public void BeginWithoutGate(Timestamp oldest, Action<IVersionWalks> slice)
+    {
+        if (replica.Store.HasLayers)
+        {
+            Begin(slice);
+            return;
+        }
+
+        _slices++;
+        var table = replica.Store.Table;
+        _unreadTable = new(table, new(table, replica.Gate), oldest, replica.NewestSplit, slice);
+    }
+
+    /// <summary>Runs the slice that was begun, unless it has run under the gate.</summary>
     /// <returns>Why the versions could not be read; null if they were, or if no slice was begun.</returns>
     public ValueTask<Failure?> EndAsync()
     {
         Debug.Assert(!replica.Gate.IsHeldByCurrentThread);
+        if (_unreadTable is { } table)
+        {
+            _unreadTable = null;
+            return new(Read(table));
+        }
+
         if (_unread is not var (view, slice))
             return default;
         _unread = null;
@@ -57,4 +83,35 @@ internal sealed class SlicedWalk(RangeReplica replica, int slicesAtOnce = Sliced
     /// For <c>await using</c>. A task could end before the owner awaits it, and the owner would then stay in the lane.
     /// </summary>
     public Lane.Switch DisposeAsync() => _entered?.LeaveAsync() ?? default;
+
+    /// <summary>Versions are removed from a table without layers. So the slice counts only if its own stayed.</summary>
+    private Failure? Read(TableSlice slice)
+    {
+        try
+        {
+            slice.Read(slice.Walks);
+        }
+        catch (InvalidOperationException) when (IsOvertaken(slice))
+        {
+            // The table has refused a read for the same reason.
+        }
+
+        return IsOvertaken(slice)
+            ? Failure.NotApplied(ErrorCode.Unavailable, $"range {replica.Range} was split or collected during the read")
+            : null;
+    }
+
+    private bool IsOvertaken(TableSlice slice)
+    {
+        lock (replica.Gate)
+            return slice.Table.IsTorn || !slice.Table.CanReadAt(slice.Oldest) || replica.NewestSplit != slice.Split;
+    }
+
+    private sealed record TableSlice(
+        MvccStore Table,
+        TableWalks Walks,
+        Timestamp Oldest,
+        Lsn Split,
+        Action<IVersionWalks> Read
+    );
 }

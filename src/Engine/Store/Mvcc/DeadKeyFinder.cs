@@ -9,7 +9,10 @@ namespace GrainDb.Engine.Mvcc;
 internal sealed class DeadKeyFinder(int minKeys, bool isReverse)
 {
     private KeySpan _part;
-    private ReadOnlyMemory<byte>? _lastOther;
+
+    // A copy of the last key that was not dead, because a walk only lends its keys. Without one the length is -1.
+    private byte[] _other = [];
+    private int _otherLength;
     private int _dead;
 
     /// <summary>Null if there are none.</summary>
@@ -19,21 +22,26 @@ internal sealed class DeadKeyFinder(int minKeys, bool isReverse)
     public void Begin(KeySpan part)
     {
         _part = part;
-        _lastOther = null;
+        _otherLength = -1;
         _dead = 0;
     }
 
     public void PassDead() => _dead++;
 
     /// <summary>The scan passes a key that is live, or has a version above the snapshot.</summary>
-    /// <param name="key">Its memory must stay valid.</param>
-    public void PassOther(ReadOnlyMemory<byte> key)
+    public void PassOther(ReadOnlySpan<byte> key)
     {
         if (_dead >= minKeys)
-            AddUpTo(isReverse ? [.. key.Span, 0] : key.ToArray());
-        _lastOther = key;
+            AddUpTo(isReverse ? [.. key, 0] : key.ToArray());
+        if (_other.Length < key.Length)
+            _other = new byte[2 * key.Length];
+        key.CopyTo(_other);
+        _otherLength = key.Length;
         _dead = 0;
     }
+
+    /// <summary>The scan has come further than its resume key, so that key does not bound the last ones.</summary>
+    public void ForgetLastKeys() => _dead = 0;
 
     /// <summary>The scan has ended its walk over the part.</summary>
     /// <param name="resumeKey">See <see cref="MvccScanResult.ResumeKey"/>.</param>
@@ -43,15 +51,16 @@ internal sealed class DeadKeyFinder(int minKeys, bool isReverse)
     /// </param>
     public void End(byte[]? resumeKey, bool isGap)
     {
-        if (_dead >= minKeys || (isGap && resumeKey is null && _lastOther is null))
+        if (_dead >= minKeys || (isGap && resumeKey is null && _otherLength < 0))
             AddUpTo(resumeKey ?? (isReverse ? _part.Start : _part.End));
     }
 
     private void AddUpTo(byte[]? bound)
     {
+        var other = _otherLength < 0 ? null : _other[.._otherLength];
         KeySpan keys = isReverse
-            ? new(bound!, _lastOther is { } above ? above.ToArray() : _part.End)
-            : new(_lastOther is { } below ? [.. below.Span, 0] : _part.Start, bound);
+            ? new(bound!, other ?? _part.End)
+            : new(other is null ? _part.Start : [.. other, 0], bound);
         (Found ??= []).Add(new(keys, _dead));
     }
 }

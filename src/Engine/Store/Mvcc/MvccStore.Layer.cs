@@ -42,15 +42,26 @@ internal sealed partial class MvccStore
     internal MvccVersion FindUpTo(ReadOnlySpan<byte> key, Timestamp at) =>
         SeekWhole(key, at) is var position && IsAt(position, key) ? position.Entry.ToVersion(_slabs) : default;
 
-    /// <summary>Fills a list with the versions from a place on.</summary>
-    internal void CopyFrom(ReadOnlySpan<byte> key, Timestamp at, int limit, List<MvccRow> into)
+    /// <summary>Fills a span with the versions from a place on, and returns their number.</summary>
+    internal int CopyFrom(ReadOnlySpan<byte> key, Timestamp at, Span<TableRow> into)
     {
-        for (var position = SeekWhole(key, at); position.Leaf is { } leaf && into.Count < limit; )
+        var count = 0;
+        for (var (leaf, index) = SeekWhole(key, at); leaf is not null; (leaf, index) = (leaf.Next, 0))
         {
-            ref var entry = ref position.Entry;
-            into.Add(new(_slabs.Keys.Memory(entry.KeyPage, entry.KeyOffset, entry.KeyLength), entry.ToVersion(_slabs)));
-            position = position.Index + 1 < leaf.Count ? new(leaf, position.Index + 1) : new(leaf.Next, 0);
+            for (; index < leaf.Count; index++)
+            {
+                if (count == into.Length)
+                    return count;
+                ref var row = ref into[count++];
+                row.Entry = leaf.Entries[index];
+                row.KeyPage = _slabs.Keys.Page(row.Entry.KeyPage);
+                row.ValuePage = _slabs.Values.Page(row.Entry.ValuePage);
+                row.ExpiresAt = row.Entry.ExpiresAt(_slabs);
+                row.ContinuesKey = index > 0 ? leaf.ContinuesKey(_slabs, index) : leaf.ContinuesKeyOfPrevious(_slabs);
+            }
         }
+
+        return count;
     }
 
     /// <summary>Returns the last key before a key, or of all; null if there is none.</summary>

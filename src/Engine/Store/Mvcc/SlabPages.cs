@@ -83,6 +83,9 @@ internal sealed class SlabPages
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlyMemory<byte> Memory(int page, int offset, int length) => new(_pages[page], offset, length);
 
+    /// <summary>Returns the array of a page. Its written bytes stay valid.</summary>
+    public byte[] Page(int page) => _pages[page];
+
     /// <summary>Whether the live bytes of this page must be moved.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool IsSparse(int page) => _sparse[page];

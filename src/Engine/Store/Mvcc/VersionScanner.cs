@@ -171,7 +171,7 @@ internal ref struct VersionScanner
         if (newest.Timestamp <= _at && !newest.IsLiveAt(_slabs, _at))
             _finder?.PassDead();
         else
-            _finder?.PassOther(_slabs.Keys.Memory(newest.KeyPage, newest.KeyOffset, newest.KeyLength));
+            _finder?.PassOther(newest.Key(_slabs));
     }
 
     private readonly bool ContinuesKey(TreePosition position) =>

@@ -95,13 +95,17 @@ internal sealed partial class VersionStore
     public MvccScanResult Scan(ScanSlice slice, List<MvccRow> into)
     {
         if (!HasLayers)
-            return new TableWalks(Table).Scan(slice, into);
+            return new TableWalks(Table).Scan(slice, new RowList(into));
         ThrowIfCollected(slice.At);
         var lower = Need(
             new(QueryKind.Scan, slice.Start, slice.At, WithValues: true) { End = slice.End, Limit = slice.Limit }
         );
-        var both = new MergingCursor([new TableCursor(Table, gate: null), new TableCursor(lower.Page!, gate: null)]);
-        var result = VersionScans.Scan(both, slice with { End = lower.ResumeKey ?? slice.End }, into);
+        using var both = new VersionWalk([
+            new TableCursor(Table, gate: null),
+            new TableCursor(lower.Page!, gate: null),
+        ]);
+        var upToResume = slice with { End = lower.ResumeKey ?? slice.End };
+        var result = VersionScans.Scan(both, upToResume, new RowList(into), threshold: Timestamp.Zero, out _);
         return result with { ResumeKey = result.ResumeKey ?? lower.ResumeKey };
     }
 

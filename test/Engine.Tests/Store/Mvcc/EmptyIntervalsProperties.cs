@@ -152,7 +152,7 @@ public sealed class EmptyIntervalsProperties
             var slice = new ScanSlice(keys.Start, keys.End, at, _random.Next(1, 5), _random.Next(1, 9), isReverse);
             for (var slices = 0; ; slices++)
             {
-                var result = new TableWalks(_store).Scan(slice, rows);
+                var result = new TableWalks(_store).Scan(slice, new RowList(rows));
                 Assert.True(result.Rows <= slice.Limit && slices <= 2 * Keys.Length, $"seed {_seed}");
                 if (result.ResumeKey is not { } resume)
                     break;
@@ -183,7 +183,7 @@ public sealed class EmptyIntervalsProperties
             var (watch, finder) = (empty.Watch(), new DeadKeyFinder(empty.MinKeys, isReverse));
             var slice = new ScanSlice(keys.Start, keys.End, at, _random.Next(1, 5), 100, isReverse) { Finder = finder };
             SkippingScans.Scan(slice, empty.Subtract(keys, at), finder, part =>
-                VersionScans.Scan(new TableCursor(_store, gate: null), part, [])
+                VersionScans.Scan(new([new TableCursor(_store, gate: null)]), part, sink: null, default, out _)
             );
             if (finder.Found is { } found)
                 _unfinishedScans.Add(() => empty.Learn(found, at, watch));

@@ -12,6 +12,7 @@ using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Values;
 using GrainDb.Simulation.Disks;
 using Microsoft.Extensions.Time.Testing;
 
@@ -45,6 +46,7 @@ internal sealed class DiskReplica
         RangeCapacity? capacity = null
     )
     {
+        BufferPool.OverwritesReturned = true;
         var (time, memory) = (new FakeTimeProvider(), new MemoryGuard("node1", budget));
         (Disk, Storage) = (disk, new(memory, _fetches.Enqueue) { Sizes = sizes ?? Sizes });
         Storage.Cache.FixedCapacity = 4096;

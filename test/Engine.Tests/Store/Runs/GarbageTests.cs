@@ -410,7 +410,7 @@ public sealed class GarbageTests
         {
             replica.Replica.Store.Table.EmptyIntervals.Clear();
             var head = new ScanSlice(DiskReplica.Bytes("queue"), null, new(40), 1, 1000, isReverse);
-            return replica.Replica.Walk((versions, _) => versions.Scan(head, [])).Examined;
+            return replica.Replica.Walk((versions, _) => versions.Scan(head, sink: null)).Examined;
         }
     }
 

@@ -176,7 +176,9 @@ public sealed class LoggedFileTests
         int CountLive()
         {
             var rows = new List<MvccRow>();
-            replica.Replica.Walk((versions, _) => versions.Scan(new([], null, new(1000), 500, 1 << 20), rows));
+            replica.Replica.Walk(
+                (versions, _) => versions.Scan(new([], null, new(1000), 500, 1 << 20), new RowList(rows))
+            );
             return rows.Count;
         }
     }

@@ -79,7 +79,7 @@ public sealed class NewerProgramTests
         block.Add("k"u8, new Timestamp(1), flags: 8, Timestamp.Zero, "v"u8, VersionSummary.Empty);
         var bytes = block.Finish().ToArray();
 
-        Assert.Throws<InvalidDataException>(() => new RunBlock(bytes).Entries().ToList());
+        Assert.Throws<InvalidDataException>(() => RunBlock.Of(bytes).Entries().ToList());
     }
 
     [Fact]

@@ -126,7 +126,7 @@ public sealed class QueueTests
             {
                 _replica.Owner.Freeze(); // so that the view does not see the write
                 Write(Message("q", 500));
-                return view.Scan(slice, []);
+                return view.Scan(slice, sink: null);
             }
         );
 
@@ -201,11 +201,11 @@ public sealed class QueueTests
         var rows = new List<MvccRow>();
         var result = Scan(SliceOf(queue, at) with { IsReverse = isReverse }, rows);
 
-        // A scan in memory counts versions, and a deleted message has two.
-        var examined = _replica.Replica.HasRuns ? result.Examined : (result.Examined + 1) / 2;
+        // A reverse scan in memory counts versions, and a deleted message has two.
+        var examined = _replica.Replica.HasRuns || !isReverse ? result.Examined : (result.Examined + 1) / 2;
         return (rows is [var head] ? Encoding.UTF8.GetString(head.Key.Span) : null, examined);
     }
 
     private MvccScanResult Scan(ScanSlice slice, List<MvccRow> into) =>
-        _replica.Replica.Walk((versions, _) => versions.Scan(slice, into));
+        _replica.Replica.Walk((versions, _) => versions.Scan(slice, new RowList(into)));
 }

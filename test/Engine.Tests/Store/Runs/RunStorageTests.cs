@@ -22,7 +22,7 @@ public sealed class RunStorageTests
         var manifest = new RunManifest(new(4), [new([writer.Finish()])]).Encode();
 
         Assert.Equal(
-            "8F662DF01F253A57F794F75085162944",
+            "B168706400C47B78CDA8BD214BDFE587",
             Convert.ToHexString(System.IO.Hashing.XxHash128.Hash([.. bytes, .. manifest]))
         );
     }

@@ -99,7 +99,7 @@ internal sealed class StoreQuestions
 
     private List<string> Scan(bool isReverse) =>
         Pages(new(_start, _end, _at, _limit, 200, isReverse, IsKeysOnly: _random.Next(2) == 0), (slice, rows) =>
-            _replica.Replica.Walk((all, _) => all.Scan(slice, rows))
+            _replica.Replica.Walk((all, _) => all.Scan(slice, new RowList(rows)))
         );
 
     private List<string> Export(bool changesOnly)

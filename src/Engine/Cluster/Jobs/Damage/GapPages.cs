@@ -47,7 +47,7 @@ internal static class GapPages
         {
             next = replica.Read(
                 table => ReadPage(new TableCursor(table, gate: null)),
-                view => ReadPage(view.NewCursor(ReadMode.PastCache, skipped: Skip))
+                view => ReadPage(view.NewWalkPastDamage(Skip))
             );
         }
         catch (WalCorruptionException)
@@ -66,7 +66,11 @@ internal static class GapPages
                 : new(VersionBlock.Encode(rows), next, after.Applied, Refusal: null);
         }
 
-        byte[]? ReadPage(VersionCursor cursor) => GapReading.ReadPage(cursor, request, before.GivenUpGaps, rows);
+        byte[]? ReadPage(VersionCursor cursor)
+        {
+            using (cursor)
+                return GapReading.ReadPage(cursor, request, before.GivenUpGaps, rows);
+        }
 
         void Skip(KeyGap own) =>
             isDamaged |= own.Overlaps(gap) && own.Oldest <= Timestamp.Later(gap.Newest, request.Threshold);

@@ -68,9 +68,10 @@ internal sealed class SnapshotSource : IDisposable
     private byte[] Encode(RunFile file, int section)
     {
         var rows = new List<MvccRow>();
-        var cursor = new RunCursor(_directory!, new([file]), ReadMode.PastCache);
+        var copier = default(RowCopier);
+        using var cursor = new RunCursor(_directory!, new([file]), ReadMode.PastCache);
         for (cursor.SeekSection(section); cursor.IsValid && cursor.Section == section; cursor.Next())
-            rows.Add(new(cursor.Key, cursor.Read()));
+            rows.Add(copier.Copy(new(cursor.KeyMemory, cursor.Read())));
         return CheckpointBlockWriter.Encode(rows, Timestamp.Zero);
     }
 }

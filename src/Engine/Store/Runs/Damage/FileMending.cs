@@ -73,9 +73,10 @@ internal sealed class FileMending(RunDirectory directory, SortedRun run, RunFile
     private bool HasTaken(KeyGap[] gaps) =>
         Read(static _ => { }).Any(row => gaps.Take(row.Key.Span, row.Version.Timestamp));
 
+    /// <summary>Each row is valid only until the next one.</summary>
     private IEnumerable<MvccRow> Read(Action<KeyGap> skipped)
     {
-        var cursor = new RunCursor(directory, new([file]), ReadMode.PastCache)
+        using var cursor = new RunCursor(directory, new([file]), ReadMode.PastCache)
         {
             SkippedDamage = gap => skipped(BehindEarlierFile(gap)),
         };
@@ -92,7 +93,7 @@ internal sealed class FileMending(RunDirectory directory, SortedRun run, RunFile
                 continue;
             }
 
-            yield return new(cursor.Key, version);
+            yield return new(cursor.KeyMemory, version);
         }
     }
 

@@ -34,7 +34,7 @@ internal static class GapLocator
         return new(key, at.Next, key, at, at, at, value.Payload, Filter: []) { ExpiresAt = value.Version.ExpiresAt };
 
         RunBlock? TryOpen(BlockHandle handle) =>
-            handle != damaged && tryRead(handle) is { } bytes ? new RunBlock(bytes) : null;
+            handle != damaged && tryRead(handle) is { } bytes ? RunBlock.Of(bytes) : null;
 
         // Narrows the gap to the child that has the block.
         BlockEntry Enter(RunBlock parent)

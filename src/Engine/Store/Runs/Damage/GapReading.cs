@@ -17,7 +17,7 @@ internal static class GapReading
     {
         var (gap, threshold, bytes) = (request.Gap, request.Threshold, 0L);
         cursor.Seek(request.From, Timestamp.Max);
-        for (var examined = 0; cursor.IsValid && !gap.EndsBefore(cursor.Key.Span); examined++)
+        for (var examined = 0; cursor.IsValid && !gap.EndsBefore(cursor.Key); examined++)
         {
             var key = cursor.Key.ToArray();
             if (examined == MvccLimits.MaxExaminedPerSlice || bytes >= VersionBlock.TargetBytes)
@@ -30,8 +30,8 @@ internal static class GapReading
                     break;
                 if (gap.Spans(key, head.Timestamp))
                 {
-                    into.Add(VersionScans.Copy(cursor));
-                    bytes += cursor.Entry.Payload;
+                    into.Add(cursor.Copy());
+                    bytes += cursor.Payload;
                 }
                 else if (!isWanted && gap.OldestOf(key) <= threshold)
                 {
@@ -40,7 +40,8 @@ internal static class GapReading
                 }
             }
 
-            cursor.SkipTo(key, Timestamp.Zero);
+            if (cursor.IsAt(key))
+                cursor.NextKey();
         }
 
         return null;
@@ -96,14 +97,14 @@ internal static class GapReading
     /// </summary>
     private static IEnumerable<MvccRow> Newest(StoreView view, KeyGap gap, byte[] start, byte[]? end, Timestamp upTo)
     {
-        var cursor = view.NewCursor(ReadMode.PastCache, skipped: static _ => { });
-        for (cursor.Seek(start, upTo); cursor.IsBefore(end) && !gap.EndsBefore(cursor.Key.Span); )
+        using var cursor = view.NewWalkPastDamage(static _ => { });
+        for (cursor.Seek(start, upTo); cursor.IsBefore(end) && !gap.EndsBefore(cursor.Key); )
         {
-            var key = cursor.Key.ToArray();
-            cursor.SkipTo(key, upTo);
-            if (cursor.IsAt(key) && gap.MayHave(key))
-                yield return new(key, cursor.Head);
-            cursor.SkipTo(key, Timestamp.Zero);
+            if (!cursor.SkipTo(upTo))
+                continue;
+            if (gap.MayHave(cursor.Key))
+                yield return new(cursor.Key.ToArray(), cursor.Head);
+            cursor.NextKey();
         }
     }
 

@@ -82,6 +82,20 @@ internal sealed class BlockCache(MemoryGuard memory)
         }
     }
 
+    /// <summary>A long scan has missed a block of versions, and would read it into a pooled buffer.</summary>
+    /// <returns>Whether the block was missed before. The scan then reads it as a request does, and offers it.</returns>
+    public bool NoteMiss(BlockAddress address, bool mayEnter)
+    {
+        var capacity = Capacity;
+        lock (_lock)
+        {
+            if (mayEnter && WasRefused(address, capacity))
+                return true;
+            _misses++;
+            return false;
+        }
+    }
+
     /// <summary>Gives back what tables have taken since.</summary>
     public void Trim()
     {

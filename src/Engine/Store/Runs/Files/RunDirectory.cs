@@ -89,19 +89,35 @@ internal sealed class RunDirectory : IDisposable
             return _named?.Count > manifest.Files.Count();
     }
 
-    /// <summary>Returns a block; null only if <paramref name="mode"/> forbids the disk.</summary>
-    /// <exception cref="WalCorruptionException">The block is damaged. Its file is marked.</exception>
-    public byte[]? Read(RunFile file, BlockHandle handle, ReadMode mode, bool isIndex)
+    /// <summary>Returns a filter or a large value; null only if <paramref name="mode"/> forbids the disk.</summary>
+    /// <exception cref="WalCorruptionException">It is damaged. Its file is marked.</exception>
+    public byte[]? Read(RunFile file, BlockHandle handle, ReadMode mode, bool isIndex) =>
+        Read(file, handle, mode, isIndex, hasEntries: false);
+
+    /// <summary>The same for a block of entries. The cache gets an old block as it was converted.</summary>
+    public RunBlock? ReadBlock(RunFile file, BlockHandle handle, ReadMode mode, bool isIndex = false) =>
+        Read(file, handle, mode, isIndex, hasEntries: true) is { } bytes ? RunBlock.Of(bytes) : null;
+
+    /// <inheritdoc cref="BlockCache.NoteMiss"/>
+    public bool NoteMiss(RunFile file, BlockHandle handle, bool mayEnter) =>
+        Storage.Cache.NoteMiss(new(Serial, file.Id, handle.Offset), mayEnter);
+
+    /// <summary>Reads some blocks as they are stored. The caller checks them.</summary>
+    /// <returns>False if they may be damaged. <see cref="ReadBlock"/> then finds out which one is.</returns>
+    public bool TryReadStored(RunFile file, int offset, Span<byte> into)
     {
-        var address = new BlockAddress(Serial, file.Id, handle.Offset);
-        if (mode != ReadMode.PastCache && Storage.Cache.Find(address, isIndex) is { } cached)
-            return cached;
-        if (mode == ReadMode.CacheOnly)
-            return null;
-        var block = Load(file, handle);
-        if (mode != ReadMode.PastCache)
-            Storage.Cache.Offer(address, block, isIndex, onlyIfRepeated: mode == ReadMode.CacheIfRepeated);
-        return block;
+        ThrowUnlessReadable();
+        if (file.Image is { } image)
+            return image.Read(offset, into) == into.Length;
+        try
+        {
+            using var open = Open(file);
+            return open.File.Read(offset, into) == into.Length;
+        }
+        catch (Exception exception) when (RunVerifier.AsDamage(exception, PathOf(file.Id)) is not null)
+        {
+            return false;
+        }
     }
 
     /// <summary>Notes that a file is damaged, also for the next opening if the disk allows.</summary>
@@ -249,11 +265,31 @@ internal sealed class RunDirectory : IDisposable
 
     private string PathOf(long id) => System.IO.Path.Combine(Path, WalFileNames.Run(id));
 
-    private byte[] Load(RunFile file, BlockHandle handle)
+    private byte[]? Read(RunFile file, BlockHandle handle, ReadMode mode, bool isIndex, bool hasEntries)
+    {
+        var address = new BlockAddress(Serial, file.Id, handle.Offset);
+        if (mode != ReadMode.PastCache && Storage.Cache.Find(address, isIndex) is { } cached)
+            return cached;
+        if (mode == ReadMode.CacheOnly)
+            return null;
+        var block = Load(file, handle);
+        if (hasEntries)
+            block = RunBlock.Of(block).Bytes;
+        if (mode != ReadMode.PastCache)
+            Storage.Cache.Offer(address, block, isIndex, onlyIfRepeated: mode == ReadMode.CacheIfRepeated);
+        return block;
+    }
+
+    private void ThrowUnlessReadable()
     {
         if (Gate.IsHeldByCurrentThread)
             throw new InvalidOperationException("nobody may read the disk under a replica's gate");
         ObjectDisposedException.ThrowIf(_isClosed, this);
+    }
+
+    private byte[] Load(RunFile file, BlockHandle handle)
+    {
+        ThrowUnlessReadable();
         try
         {
             return ReadFromDisk(file, handle);
@@ -285,10 +321,16 @@ internal sealed class RunDirectory : IDisposable
     {
         if (file.Image is { } image)
             return handle.ReadFrom(image);
-        using var open = Storage.OpenFiles.Use(Serial, file.Id, () => _files.OpenRead(PathOf(file.Id)));
+        using var open = Open(file);
+        return handle.ReadFrom(open.File);
+    }
+
+    private OpenFiles.SharedFile Open(RunFile file)
+    {
+        var open = Storage.OpenFiles.Use(Serial, file.Id, () => _files.OpenRead(PathOf(file.Id)));
         if (_isClosed)
             Storage.OpenFiles.Close(Serial, file.Id);
-        return handle.ReadFrom(open.File);
+        return open;
     }
 
     private byte[]? TryReadFromDisk(RunFile file, BlockHandle handle)

@@ -136,6 +136,6 @@ internal static class RunVerifier
             ? null
             : new(path, file.Bytes - footer.Length, "the footer is damaged");
 
-        IEnumerable<BlockEntry> EntriesOf(BlockHandle handle) => new RunBlock(handle.ReadFrom(open)).Entries();
+        IEnumerable<BlockEntry> EntriesOf(BlockHandle handle) => RunBlock.Of(handle.ReadFrom(open)).Entries();
     }
 }

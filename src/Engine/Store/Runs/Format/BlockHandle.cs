@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Values;
 using K4os.Compression.LZ4;
 
 namespace GrainDb.Engine.Runs;
@@ -18,6 +19,8 @@ internal readonly record struct BlockHandle(int Offset, int StoredBytes, int Len
 
     /// <summary>The byte behind it.</summary>
     public long End => (long)Offset + StoredBytes;
+
+    public bool IsCompressed => StoredBytes != Length;
 
     public static BlockHandle Decode(ReadOnlySpan<byte> bytes) =>
         new(
@@ -39,14 +42,25 @@ internal readonly record struct BlockHandle(int Offset, int StoredBytes, int Len
     /// <exception cref="WalCorruptionException">It is damaged.</exception>
     public byte[] ReadFrom(IWalFile file)
     {
-        var stored = GC.AllocateUninitializedArray<byte>(StoredBytes);
-        if (file.Read(Offset, stored) != StoredBytes || Crc32C.Compute(stored) != Crc)
-            throw new WalCorruptionException(file.Path, Offset, "block checksum does not match");
-        if (StoredBytes == Length)
-            return stored;
         var block = GC.AllocateUninitializedArray<byte>(Length);
-        return LZ4Codec.Decode(stored, block) == Length
-            ? block
-            : throw new WalCorruptionException(file.Path, Offset, "the block cannot be decompressed");
+        var buffer = IsCompressed ? BufferPool.Rent(StoredBytes) : null;
+        try
+        {
+            var stored = (buffer ?? block).AsSpan(0, StoredBytes);
+            if (file.Read(Offset, stored) != StoredBytes || Crc32C.Compute(stored) != Crc)
+                throw new WalCorruptionException(file.Path, Offset, "block checksum does not match");
+            if (IsCompressed && !TryDecode(stored, block))
+                throw new WalCorruptionException(file.Path, Offset, "the block cannot be decompressed");
+            return block;
+        }
+        finally
+        {
+            if (buffer is not null)
+                BufferPool.Return(buffer);
+        }
     }
+
+    /// <summary>Fills a span of <see cref="Length"/> bytes from the stored bytes, whose checksum was right.</summary>
+    public bool TryDecode(ReadOnlySpan<byte> stored, Span<byte> block) =>
+        IsCompressed ? LZ4Codec.Decode(stored, block) == Length : stored.TryCopyTo(block);
 }

@@ -47,7 +47,7 @@ internal sealed class RunImage(byte[] bytes) : IWalFile
             to.Apply(entry.Key.Span, version.Timestamp, version.IsTombstone, version.ExpiresAt, value.Span);
         }
 
-        IEnumerable<BlockEntry> EntriesOf(BlockHandle handle) => new RunBlock(handle.ReadFrom(image)).Entries();
+        IEnumerable<BlockEntry> EntriesOf(BlockHandle handle) => RunBlock.Of(handle.ReadFrom(image)).Entries();
     }
 
     public int Read(long offset, Span<byte> destination)

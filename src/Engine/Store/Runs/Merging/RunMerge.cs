@@ -162,11 +162,12 @@ internal sealed class RunMerge(LayerStack stack, Layers replaced, RunFile? file,
     private bool HasGarbage(RunFile input, Action<long>? progress) =>
         Walk(Alone(input), progress).TakeWhile(step => step.Fate == VersionFate.Stays).Count() < input.Versions;
 
+    /// <summary>Each row is valid only until the next one.</summary>
     private IEnumerable<MvccRow> Kept(Layers inputs, Action<long>? progress) =>
         Walk(inputs, progress)
             .Where(step => step.Fate != VersionFate.Goes)
             .Select(step => new MvccRow(
-                step.At.Key,
+                step.At.KeyMemory,
                 step.Fate == VersionFate.Stays
                     ? step.At.Read()
                     : new(step.At.Timestamp, IsTombstone: true, ExpiresAt: default, Value: default)
@@ -175,16 +176,16 @@ internal sealed class RunMerge(LayerStack stack, Layers replaced, RunFile? file,
     /// <summary>Stops at each version above the threshold, and at each key's newest one up to it.</summary>
     private IEnumerable<(VersionCursor At, VersionFate Fate)> Walk(Layers inputs, Action<long>? progress)
     {
-        var cursor = new MergingCursor([.. inputs.Cursors(ReadMode.PastCache)]);
+        using var cursor = inputs.NewWalk(ReadMode.PastCache);
         for (cursor.Seek([], Timestamp.Max); cursor.IsValid; )
         {
-            var fate = rule.Judge(cursor.Key.Span, cursor.Head);
+            var fate = rule.Judge(cursor.Key, cursor.Head);
             yield return (cursor, fate);
-            _read += fate == VersionFate.Stays ? cursor.Entry.Payload : cursor.Key.Length;
+            _read += fate == VersionFate.Stays ? cursor.Payload : cursor.Key.Length;
             if (cursor.Timestamp > rule.Threshold)
                 cursor.Next();
             else
-                cursor.SkipTo(cursor.Key.Span, Timestamp.Zero);
+                cursor.NextKey();
             if (_read - _reported >= ProgressBytes)
                 progress?.Invoke(_reported = _read);
         }

@@ -39,10 +39,11 @@ internal static class RunSplitting
     /// </summary>
     public static void Check(Layers layers, byte[] key)
     {
-        foreach (var cursor in layers.Runs.Select(run => Divided(layers, run, key)))
+        foreach (var run in layers.Runs)
         {
+            using var cursor = Divided(layers, run, key);
             for (cursor.Seek([], Timestamp.Max); cursor.IsValid; cursor.Next())
-                cursor.Read();
+                cursor.ReadValue();
         }
     }
 
@@ -55,8 +56,12 @@ internal static class RunSplitting
 
     private static RunFile[] Copy(RunCursor cursor, byte[] start, byte[]? end, RunWriter into)
     {
-        for (cursor.Seek(start, Timestamp.Max); cursor.IsBefore(end); cursor.Next())
-            into.Add(cursor.Key.Span, cursor.Read());
+        using (cursor)
+        {
+            for (cursor.Seek(start, Timestamp.Max); cursor.IsBefore(end); cursor.Next())
+                into.Add(cursor.Key, cursor.Read());
+        }
+
         return into.EndRun();
     }
 }

@@ -29,7 +29,12 @@ internal static class VersionSamples
     public static double FindGarbageShare(StoreView view, RunFile file)
     {
         var count = Math.Max(LeastOfFile, Count / view.Layers.Runs.Sum(run => run.Files.Length));
-        return (double)GarbageTimes(view, [file], count, view.Threshold).Count() / count;
+        var share = ShareOf(count);
+
+        // Few samples err alike in all files whose versions repeat a pattern, and a rewrite costs more than many.
+        return share > 1.0 / WorthwhilePart && count < Count ? ShareOf(Count) : share;
+
+        double ShareOf(int samples) => (double)GarbageTimes(view, [file], samples, view.Threshold).Count() / samples;
     }
 
     /// <summary>Returns the first key of the upper half; null if there are fewer than two keys.</summary>
@@ -40,11 +45,12 @@ internal static class VersionSamples
             .Order(KeyComparer.Instance)
             .ElementAtOrDefault(Count / 2)
             .ToArray();
-        var cursor = view.NewCursor(ReadMode.ThroughCache);
+        using var cursor = view.NewWalk(ReadMode.ThroughCache);
         if (cursor.KeyBefore(middle) is not null)
             return middle;
         cursor.Seek([], Timestamp.Max);
-        cursor.SkipTo(cursor.Key.Span, Timestamp.Zero);
+        if (cursor.IsValid)
+            cursor.NextKey();
         return cursor.IsValid ? cursor.Key.ToArray() : null;
     }
 
@@ -53,7 +59,7 @@ internal static class VersionSamples
         var (total, before, taken) = (layers.Runs.Sum(run => run.Summary.Payload), 0L, 0);
         foreach (var run in layers.Runs)
         {
-            var cursor = new RunCursor(layers.Directory, run, ReadMode.PastCache);
+            using var cursor = new RunCursor(layers.Directory, run, ReadMode.PastCache);
             for (; taken < Count && PositionOf(taken, Count, total) < before + run.Summary.Payload; taken++)
             {
                 cursor.SeekByte(PositionOf(taken, Count, total) - before);
@@ -67,7 +73,7 @@ internal static class VersionSamples
     /// <summary>The thresholds from which the samples of some files are garbage, for those up to a limit.</summary>
     private static IEnumerable<Timestamp> GarbageTimes(StoreView view, RunFile[] files, int count, Timestamp limit)
     {
-        var cursor = new RunCursor(view.Layers.Directory, new(files), ReadMode.PastCache);
+        using var cursor = new RunCursor(view.Layers.Directory, new(files), ReadMode.PastCache);
         var (total, before, taken) = (files.Sum(file => file.Bytes), 0L, 0);
         for (var file = 0; file < files.Length; before += files[file++].Bytes)
         {
@@ -86,15 +92,16 @@ internal static class VersionSamples
         try
         {
             cursor.SeekStoredByte(file, offset);
-            var (key, version) = (cursor.Key, cursor.Head);
-            var newest = view.Find(key.Span, limit, withValue: false).Timestamp;
+            var key = cursor.Key;
+            var version = cursor.Head;
+            var newest = view.Find(key, limit, withValue: false).Timestamp;
             if (newest > version.Timestamp)
                 return newest;
             if (!version.IsTombstone)
                 return version.ExpiresAt.IsZero
                     ? Timestamp.Zero
                     : Timestamp.Later(version.ExpiresAt, version.Timestamp);
-            var hidden = view.Find(key.Span, version.Timestamp.Previous, withValue: false);
+            var hidden = view.Find(key, version.Timestamp.Previous, withValue: false);
             return hidden.Timestamp.IsZero ? version.Timestamp : Timestamp.Zero;
         }
         catch (WalCorruptionException)

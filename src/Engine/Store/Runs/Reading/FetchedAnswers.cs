@@ -91,7 +91,7 @@ internal sealed class FetchedAnswers
     {
         var (rows, dead) = (new List<MvccRow>(), new List<MvccRow>());
         var slice = new ScanSlice(query.Key.ToArray(), query.End, query.UpTo, query.Limit, ScanBytes) { Dead = dead };
-        var result = view.ScanUnchecked(slice, rows);
+        var result = view.ScanUnchecked(slice, new RowList(rows));
         var hiding = dead.Where(row =>
             row.Version.Timestamp > view.OldestInTable && row.Version.Timestamp <= view.Layers.Summary.Newest
         );

@@ -6,14 +6,22 @@ namespace GrainDb.Engine.Runs;
 
 /// <summary>
 /// The reads that walk over many versions, with the meaning that they have in <see cref="MvccStore"/>.
-/// <see cref="TableWalks"/> does them under the gate, and <see cref="StoreView"/> outside.
+/// <see cref="TableWalks"/> does them for a table alone, and <see cref="StoreView"/> for a store with layers.
 /// </summary>
 internal interface IVersionWalks
 {
     /// <summary>The live version of a key; null if it has none.</summary>
     MvccVersion? Get(ReadOnlySpan<byte> key, Timestamp at);
 
-    MvccScanResult Scan(ScanSlice slice, List<MvccRow> into);
+    /// <summary>A walk over all versions, also those below the GC threshold that are still there.</summary>
+    /// <param name="mode">A mode that allows the disk.</param>
+    /// <param name="isWanted">The walk may skip versions whose summary is not wanted; null to skip none.</param>
+    VersionWalk NewWalk(ReadMode mode, Func<VersionSummary, bool>? isWanted = null);
+
+    /// <summary>Reads the live rows of a slice. It skips and extends the <see cref="EmptyIntervals"/>.</summary>
+    /// <param name="slice">What to read.</param>
+    /// <param name="sink">Gets the rows; null to count them only.</param>
+    MvccScanResult Scan(ScanSlice slice, IRowSink? sink);
 
     /// <summary>
     /// The versions of an interval of keys and of time, by key and then newest first. Of a value there may be only its

@@ -29,14 +29,27 @@ internal sealed class Layers(RunDirectory directory, MvccStore[] frozen, SortedR
             table.PayloadBytes
         );
 
-    public IEnumerable<VersionCursor> Cursors(
+    /// <summary>A walk over all layers.</summary>
+    /// <param name="mode">A mode that allows the disk.</param>
+    /// <param name="isWanted">The walk may skip versions whose summary is not wanted; null to skip none.</param>
+    /// <param name="skipped">If set, the walk tells of a damaged block, and goes on behind it.</param>
+    /// <param name="above">A further layer.</param>
+    public VersionWalk NewWalk(
         ReadMode mode,
         Func<VersionSummary, bool>? isWanted = null,
-        Action<KeyGap>? skipped = null
-    ) =>
-        Frozen
-            .Select(VersionCursor (table) => new TableCursor(table, gate: null))
-            .Concat(Runs.Select(run => new RunCursor(directory, run, mode, isWanted) { SkippedDamage = skipped }));
+        Action<KeyGap>? skipped = null,
+        VersionCursor? above = null
+    )
+    {
+        var cursors = new List<VersionCursor>(1 + Frozen.Length + Runs.Length);
+        if (above is not null)
+            cursors.Add(above);
+        foreach (var table in Frozen)
+            cursors.Add(new TableCursor(table, gate: null));
+        foreach (var run in Runs)
+            cursors.Add(new RunCursor(directory, run, mode, isWanted) { SkippedDamage = skipped });
+        return new([.. cursors]);
+    }
 
     /// <summary>Looks for the newest version of a key up to a timestamp. It may be a tombstone.</summary>
     /// <param name="at">The timestamp.</param>
@@ -115,9 +128,8 @@ internal sealed class Layers(RunDirectory directory, MvccStore[] frozen, SortedR
 
         BlockEntry? Step(BlockHandle handle, ReadOnlySpan<byte> key, bool isIndex)
         {
-            if (directory.Read(file, handle, mode, isIndex) is not { } bytes)
+            if (directory.ReadBlock(file, handle, mode, isIndex) is not { } entries)
                 return null;
-            var entries = new RunBlock(bytes);
             return entries[entries.LowerBound(key, time.UpTo)];
         }
     }

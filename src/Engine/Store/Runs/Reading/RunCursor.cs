@@ -1,4 +1,4 @@
-using GrainDb.Engine.Mvcc;
+using System.Runtime.CompilerServices;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Recovery;
@@ -18,7 +18,8 @@ internal sealed class RunCursor(
 {
     private const int Leaves = 2;
 
-    private readonly Level[] _levels = new Level[Leaves + 1];
+    private Levels _levels;
+    private readonly BlockReader _reader = new(directory, mode);
     private int _file;
     private (long File, int Offset, byte[]? Bytes) _filter;
 
@@ -30,32 +31,52 @@ internal sealed class RunCursor(
     /// </summary>
     public Action<KeyGap>? SkippedDamage { get; init; }
 
+    public override bool IsBorrowed => true;
+
+    public override int Payload
+    {
+        get
+        {
+            _reader.EnsureValues();
+            return Versions.Block[Versions.Index].Payload;
+        }
+    }
+
     private RunFile File => run.Files[_file];
 
-    public override MvccVersion Read() =>
-        Entry.IsApart
-            ? Entry.Version with
-            {
-                Value = directory.Read(File, Entry.Handle, mode, isIndex: false),
-            }
-            : Entry.Version;
+    private ref Level Versions => ref _levels[Leaves];
 
-    public override void Seek(ReadOnlySpan<byte> key, Timestamp at) => EnterFiles(run.LowerBound(key, at), key, at);
+    public override ReadOnlyMemory<byte> ReadValue()
+    {
+        _reader.EnsureValues();
+        ref var here = ref Versions;
+        var value = here.Block.ValueAt(here.Index);
+        return (here.Block.FlagsAt(here.Index) & RunBlock.Apart) == 0
+            ? value
+            : directory.Read(File, BlockHandle.Decode(value.Span), mode, isIndex: false);
+    }
+
+    public override void Seek(ReadOnlySpan<byte> key, Timestamp at)
+    {
+        _reader.ReadAheadBytes = 0;
+        EnterFiles(run.LowerBound(key, at), key, at);
+    }
 
     public override void Next()
     {
-        for (var level = Leaves; level >= 0; level--)
-        {
-            if (TryFrom(level, _levels[level].Index + 1, [], Timestamp.Max))
-                return;
-        }
-
-        EnterFiles(_file + 1, [], Timestamp.Max);
+        ref var here = ref Versions;
+        if (++here.Index < here.Block.Count)
+            ShowVersion();
+        else
+            NextBlock();
     }
+
+    public override void Dispose() => _reader.Dispose();
 
     /// <summary>An index has the last key of each child, so no block before the place is read.</summary>
     public override byte[]? KeyBefore(byte[]? key)
     {
+        _reader.ReadAheadBytes = 0;
         _file = key is null ? run.Files.Length : run.LowerBound(key, Timestamp.Max);
         if (_file == run.Files.Length || !File.BeginsBefore(key))
             return _file == 0 ? null : run.Files[_file - 1].LastKey;
@@ -64,7 +85,7 @@ internal sealed class RunCursor(
         {
             var block = Load(level, handle);
             var index = block.LowerBound(key, Timestamp.Max);
-            before = index > 0 ? block[index - 1].Key : before;
+            before = index > 0 ? block.KeyAt(index - 1) : before;
             if (level == Leaves)
                 return before.ToArray();
             handle = block[index].Handle;
@@ -84,10 +105,13 @@ internal sealed class RunCursor(
     {
         for (_file = 0; position >= File.Summary.Payload; _file++)
             position -= File.Summary.Payload;
+        _reader.ReadAheadBytes = 0;
         var entry = default(BlockEntry);
         for (var level = 0; level <= Leaves; level++)
         {
             var block = Load(level, level == 0 ? File.Root : entry.Handle);
+            if (level == Leaves)
+                _reader.EnsureValues();
             ref var index = ref _levels[level].Index;
             for (index = 0; ; index++)
             {
@@ -99,7 +123,7 @@ internal sealed class RunCursor(
             }
         }
 
-        Show(entry);
+        ShowVersion();
     }
 
     /// <summary>
@@ -108,6 +132,7 @@ internal sealed class RunCursor(
     public void SeekStoredByte(int file, long offset)
     {
         _file = file;
+        _reader.ReadAheadBytes = 0;
         var handle = File.Root;
         for (var level = 0; level < Leaves; level++)
         {
@@ -119,8 +144,9 @@ internal sealed class RunCursor(
         }
 
         var versions = Load(Leaves, handle);
-        _levels[Leaves].Index = versions.IndexOfStoredByte(handle, offset);
-        Show(versions[_levels[Leaves].Index]);
+        _reader.EnsureValues();
+        Versions.Index = versions.IndexOfStoredByte(handle, offset);
+        ShowVersion();
     }
 
     /// <summary>False if bounds or a filter show that the run lacks a key. A seek must follow.</summary>
@@ -134,6 +160,53 @@ internal sealed class RunCursor(
         if ((_filter.File, _filter.Offset) != (File.Id, filter.Offset))
             _filter = (File.Id, filter.Offset, directory.Read(File, filter, mode, isIndex: true));
         return BloomFilter.MayContain(_filter.Bytes!, BloomFilter.HashOf(key));
+    }
+
+    /// <summary>
+    /// Returns where a read ends that begins with the block that the cursor is entering. It takes in the wanted blocks
+    /// that follow directly in the section, so it reads no value that lies apart.
+    /// </summary>
+    /// <param name="first">That block, which it takes in any case.</param>
+    /// <param name="maxBytes">The most bytes of the read.</param>
+    public long EndOfFollowing(BlockHandle first, int maxBytes)
+    {
+        ref var section = ref _levels[Leaves - 1];
+        var end = first.End;
+        for (var index = section.Index + 1; index < section.Block.Count; index++)
+        {
+            var entry = section.Block[index];
+            var next = entry.Handle;
+            if (next.Offset != end || next.End - first.Offset > maxBytes || isWanted?.Invoke(entry.Summary) == false)
+                break;
+            end = next.End;
+        }
+
+        return end;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void ShowVersion()
+    {
+        ref var here = ref Versions;
+        var index = here.Index;
+        var flags = here.Block.FlagsAt(index);
+        var (start, length) = here.Block.PlaceOfKey(index);
+        var isTombstone = (flags & RunBlock.Tombstone) != 0;
+        Show(here.Block.Bytes, start, length, here.Block.TimestampAt(index), isTombstone, here.Block.ExpiryAt(index));
+        ContinuesKey = (flags & RunBlock.SameKey) != 0;
+    }
+
+    private void NextBlock()
+    {
+        // The next block overwrites the last key, but the section has it too.
+        ref var section = ref _levels[Leaves - 1];
+        var lastKey = section.Block.KeyAt(section.Index).Span;
+        if (
+            !TryFrom(Leaves - 1, section.Index + 1, [], Timestamp.Max)
+            && !TryFrom(0, _levels[0].Index + 1, [], Timestamp.Max)
+        )
+            EnterFiles(_file + 1, [], Timestamp.Max);
+        ContinuesKey = IsAt(lastKey);
     }
 
     private void EnterFiles(int first, ReadOnlySpan<byte> key, Timestamp at)
@@ -165,13 +238,13 @@ internal sealed class RunCursor(
         ref var here = ref _levels[level];
         for (here.Index = index; here.Index < here.Block.Count; here.Index++)
         {
-            var entry = here.Block[here.Index];
             if (level == Leaves)
             {
-                Show(entry);
+                ShowVersion();
                 return true;
             }
 
+            var entry = here.Block[here.Index];
             if (isWanted?.Invoke(entry.Summary) != false && TryEnter(level + 1, entry.Handle, key, at))
                 return true;
         }
@@ -182,18 +255,27 @@ internal sealed class RunCursor(
     private RunBlock Load(int level, BlockHandle handle)
     {
         ref var here = ref _levels[level];
-        if (here.Place != (File.Id, handle.Offset))
-            (here.Block, here.Place) = (
-                new(directory.Read(File, handle, mode, isIndex: level < Leaves)!),
-                (File.Id, handle.Offset)
-            );
+        if (here.Place == (File.Id, handle.Offset))
+            return here.Block;
+        here.Place = null; // a read that fails may have overwritten the block
+        here.Block =
+            level == Leaves
+                ? _reader.Read(File, handle, this)
+                : directory.ReadBlock(File, handle, mode, isIndex: true)!.Value;
+        here.Place = (File.Id, handle.Offset);
         return here.Block;
     }
 
     private struct Level
     {
-        public (long File, int Offset) Place;
+        public (long File, int Offset)? Place;
         public RunBlock Block;
         public int Index;
+    }
+
+    [InlineArray(Leaves + 1)]
+    private struct Levels
+    {
+        private Level _first;
     }
 }

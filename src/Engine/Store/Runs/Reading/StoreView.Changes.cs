@@ -23,7 +23,7 @@ internal sealed partial class StoreView
     public ChangeCursor? Changes(ChangeCursor from, byte[]? end, ChangeSelection selection)
     {
         ThrowIfCollected(selection.After);
-        var cursor = NewCursor(ReadMode.PastCache, part =>
+        using var cursor = NewWalk(ReadMode.PastCache, part =>
             (part.Newest > selection.After && part.Oldest <= selection.UpTo)
             || (selection.WithExpiries && part.FirstExpiry <= selection.UpTo && part.LastExpiry > selection.After)
         );
@@ -32,15 +32,16 @@ internal sealed partial class StoreView
         {
             if (examined == MvccLimits.MaxExaminedPerSlice)
                 return PlaceOf(cursor);
-            var (key, head) = (cursor.Key, cursor.Head);
-            if (selection.Contains(head.Timestamp.Value) && selection.Counts(key.Span))
+            var key = cursor.Key;
+            var head = cursor.Head;
+            if (selection.Contains(head.Timestamp.Value) && selection.Counts(key))
                 selection.Add(new(key.ToArray(), head, Timestamp.Zero));
 
             if (
                 selection.WithExpiries
                 && selection.Contains(head.ExpiresAt.Value)
-                && selection.CountsExpiry(head.ExpiresAt.Value, key.Span)
-                && Find(key.Span, head.ExpiresAt.Previous, withValue: false).Timestamp == head.Timestamp
+                && selection.CountsExpiry(head.ExpiresAt.Value, key)
+                && Find(key, head.ExpiresAt.Previous, withValue: false).Timestamp == head.Timestamp
             )
                 selection.Add(ExpiryOf(key.ToArray(), head));
         }
@@ -99,14 +100,14 @@ internal sealed partial class StoreView
         }
 
         var found = new List<ExpiryWindow.Place>();
-        var cursor = NewCursor(ReadMode.PastCache, part =>
+        using var cursor = NewWalk(ReadMode.PastCache, part =>
             part.FirstExpiry.Value <= last && part.LastExpiry.Value >= _expiries.Start.At
         );
         cursor.Seek(from.Key, from.Timestamp);
         for (var examined = 0; cursor.IsValid && examined < ChangeScanner.MaxExamined; examined++, cursor.Next())
         {
-            if (cursor.Head.ExpiresAt > cursor.Timestamp)
-                found.Add(new(cursor.Head.ExpiresAt.Value, cursor.Key.ToArray()));
+            if (cursor.ExpiresAt > cursor.Timestamp)
+                found.Add(new(cursor.ExpiresAt.Value, cursor.Key.ToArray()));
         }
 
         lock (Gate)

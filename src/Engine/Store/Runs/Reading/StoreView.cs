@@ -33,19 +33,12 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
 
     private Lock Gate => layers.Directory.Gate;
 
-    /// <summary>
-    /// A cursor over all layers. It may skip versions whose summary is not wanted. It skips damaged blocks only if it
-    /// can tell of them.
-    /// </summary>
-    public MergingCursor NewCursor(
-        ReadMode mode,
-        Func<VersionSummary, bool>? isWanted = null,
-        Action<KeyGap>? skipped = null
-    ) =>
-        new([
-            .. table is null ? [] : (VersionCursor[])[new TableCursor(table, Gate)],
-            .. layers.Cursors(mode, isWanted, skipped),
-        ]);
+    public VersionWalk NewWalk(ReadMode mode, Func<VersionSummary, bool>? isWanted = null) =>
+        layers.NewWalk(mode, isWanted, above: NewTableCursor());
+
+    /// <summary>A walk that tells of each damaged block, and goes on behind it.</summary>
+    public VersionWalk NewWalkPastDamage(Action<KeyGap> skipped) =>
+        layers.NewWalk(ReadMode.PastCache, skipped: skipped, above: NewTableCursor());
 
     /// <summary>
     /// The newest version up to a timestamp, which may be a tombstone. Its timestamp is zero if there is none.
@@ -75,15 +68,15 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
             : null;
     }
 
-    public MvccScanResult Scan(ScanSlice slice, List<MvccRow> into)
+    public MvccScanResult Scan(ScanSlice slice, IRowSink? sink)
     {
         ThrowIfCollected(slice.At);
         if (table is null)
-            return ScanUnchecked(slice, into);
+            return ScanUnchecked(slice, sink);
         var finder = new DeadKeyFinder(table.EmptyIntervals.MinKeys, slice.IsReverse);
         var parts = PartsToRead(new(slice.Start, slice.End), slice.At);
         var result = SkippingScans.Scan(slice with { Finder = finder }, parts, finder, part =>
-            ScanUnchecked(part, into)
+            ScanUnchecked(part, sink)
         );
         if (finder.Found is { } found)
         {
@@ -97,10 +90,10 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     /// <summary>
     /// For a caller who checks the threshold later. It skips no keys. Much garbage on the way makes its removal due.
     /// </summary>
-    public MvccScanResult ScanUnchecked(ScanSlice slice, List<MvccRow> into)
+    public MvccScanResult ScanUnchecked(ScanSlice slice, IRowSink? sink)
     {
-        var mode = slice.IsOfLongScan ? ReadMode.CacheIfRepeated : ReadMode.ThroughCache;
-        var result = VersionScans.Scan(NewCursor(mode), slice, into, threshold, out var garbage);
+        using var walk = NewWalk(slice.IsOfLongScan ? ReadMode.CacheIfRepeated : ReadMode.ThroughCache);
+        var result = VersionScans.Scan(walk, slice, sink, threshold, out var garbage);
         if (garbage >= SlowScans.LeastSteps)
             layers.Directory.Garbage.Scans.Note(
                 slice.IsReverse
@@ -121,14 +114,14 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     )
     {
         var rows = new List<MvccRow>();
-        var cursor = NewCursor(ReadMode.ThroughCache, part => part.Newest > after && part.Oldest <= upTo);
+        using var cursor = NewWalk(ReadMode.ThroughCache, part => part.Newest > after && part.Oldest <= upTo);
         foreach (var (from, to) in PartsToRead(new(start, end), after).TakeWhile(_ => rows.Count < limit))
         {
             for (cursor.Seek(from, upTo); rows.Count < limit && cursor.IsBefore(to); cursor.Next())
             {
                 if (cursor.Timestamp <= after || cursor.Timestamp > upTo)
                     continue;
-                var origin = withOrigins ? StoredValue.HeadOf(cursor.Read().Value).ToArray() : default;
+                var origin = withOrigins ? StoredValue.HeadOf(cursor.ReadValue()).ToArray() : default;
                 rows.Add(new(cursor.Key.ToArray(), cursor.Head with { Value = origin }));
             }
         }
@@ -138,16 +131,16 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
 
     public void History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into, bool changesOnly)
     {
-        var cursor = NewCursor(ReadMode.ThroughCache);
+        using var cursor = NewWalk(ReadMode.ThroughCache);
         cursor.Seek(key, upTo);
         for (var (added, bytes) = (0, 0L); added < limit && cursor.IsAt(key); )
         {
             var isLast = cursor.Timestamp <= threshold;
-            if (isLast && !cursor.Head.IsLiveAt(threshold))
+            if (isLast && !cursor.IsLiveAt(threshold))
                 return;
-            var version = cursor.Read();
+            var version = cursor.Copy().Version;
             cursor.Next();
-            if (changesOnly && version.IsTombstone && !(cursor.IsAt(key) && cursor.Head.IsLiveAt(version.Timestamp)))
+            if (changesOnly && version.IsTombstone && !(cursor.IsAt(key) && cursor.IsLiveAt(version.Timestamp)))
                 continue;
             into.Add(version);
             if (isLast || bytes >= KeyLimits.MaxScanPageBytes)
@@ -160,23 +153,25 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     {
         ThrowIfCollected(request.UpTo);
         var floor = Timestamp.Later(request.After, threshold);
-        var cursor = NewCursor(ReadMode.PastCache, part => part.Newest > (request.ChangesOnly ? floor : UnwantedUpTo));
+        using var cursor = NewWalk(ReadMode.PastCache, part =>
+            part.Newest > (request.ChangesOnly ? floor : UnwantedUpTo)
+        );
         cursor.Seek(request.Key, request.Version);
         for (var (examined, bytes) = (0, 0); cursor.IsBefore(end); examined++)
         {
             if (examined == MvccLimits.MaxExaminedPerSlice || bytes >= maxBytes)
                 return PlaceOf(cursor);
             var isAbove = cursor.Timestamp > floor;
-            if (isAbove ? cursor.Timestamp <= request.UpTo : !request.ChangesOnly && cursor.Head.IsLiveAt(floor))
+            if (isAbove ? cursor.Timestamp <= request.UpTo : !request.ChangesOnly && cursor.IsLiveAt(floor))
             {
-                into.Add(VersionScans.Copy(cursor));
-                bytes += cursor.Entry.Payload;
+                into.Add(cursor.Copy());
+                bytes += cursor.Payload;
             }
 
             if (isAbove)
                 cursor.Next();
             else
-                cursor.SkipTo(cursor.Key.Span, Timestamp.Zero);
+                cursor.NextKey();
         }
 
         return null;
@@ -185,6 +180,8 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     public void Dispose() => _hold.Dispose();
 
     private static ChangeCursor PlaceOf(VersionCursor cursor) => new(cursor.Key.ToArray(), cursor.Timestamp);
+
+    private TableCursor? NewTableCursor() => table is null ? null : new(table, Gate);
 
     private List<KeySpan> PartsToRead(KeySpan keys, Timestamp at)
     {

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Interfaces.Keys;
 
@@ -5,25 +6,48 @@ namespace GrainDb.Engine.Runs;
 
 /// <summary>
 /// Walks over versions in their order, tombstones included. It may block. Begin with <see cref="Seek"/>.
+/// <para>
+/// Key and value may lie in a pooled buffer, so they are valid only until the cursor moves or is disposed. Keep only a
+/// <see cref="Copy"/>, and never pass a cursor its own key.
+/// </para>
 /// </summary>
-internal abstract class VersionCursor
+internal abstract class VersionCursor : IDisposable
 {
-    private BlockEntry _entry;
+    /// <summary>The most versions of a key to step over before a seek is cheaper.</summary>
+    private const int MaxSteps = 8;
+
+    private byte[] _keyBytes = [];
+    private int _keyStart;
+    private int _keyLength;
 
     /// <summary>False behind the last version.</summary>
     public bool IsValid { get; private set; }
 
-    public ref readonly BlockEntry Entry => ref _entry;
+    public ReadOnlySpan<byte> Key => new(_keyBytes, _keyStart, _keyLength);
 
-    public ReadOnlyMemory<byte> Key => _entry.Key;
+    public ReadOnlyMemory<byte> KeyMemory => new(_keyBytes, _keyStart, _keyLength);
 
-    public Timestamp Timestamp => _entry.Version.Timestamp;
+    public Timestamp Timestamp { get; private set; }
+
+    /// <summary>Zero if the version does not expire.</summary>
+    public Timestamp ExpiresAt { get; private set; }
+
+    public bool IsTombstone { get; private set; }
+
+    /// <summary>After <see cref="Next"/>: whether the cursor is at an older version of the same key.</summary>
+    public bool ContinuesKey { get; protected set; }
 
     /// <summary>The version without its value.</summary>
-    public MvccVersion Head => _entry.Version with { Value = default };
+    public MvccVersion Head => new(Timestamp, IsTombstone, ExpiresAt, Value: default);
 
-    /// <summary>The version with its value.</summary>
-    public virtual MvccVersion Read() => _entry.Version;
+    /// <summary>False if key and value lie in a table, whose memory stays valid and is in use anyway.</summary>
+    public abstract bool IsBorrowed { get; }
+
+    /// <summary>The bytes of key and value. It reads no value that lies apart.</summary>
+    public abstract int Payload { get; }
+
+    /// <summary>The value. Values that nobody asks for are neither decompressed, nor read if they lie apart.</summary>
+    public abstract ReadOnlyMemory<byte> ReadValue();
 
     /// <summary>Moves to the first version that is not before a place.</summary>
     public abstract void Seek(ReadOnlySpan<byte> key, Timestamp at);
@@ -33,25 +57,74 @@ internal abstract class VersionCursor
     /// <summary>Returns the last key before a key, or of all; null if there is none. A seek must follow.</summary>
     public abstract byte[]? KeyBefore(byte[]? key);
 
-    public bool IsAt(ReadOnlySpan<byte> key) => IsValid && Key.Span.SequenceEqual(key);
+    /// <summary>Returns the buffers to their pool.</summary>
+    public abstract void Dispose();
+
+    /// <summary>The version with its value.</summary>
+    public MvccVersion Read() => new(Timestamp, IsTombstone, ExpiresAt, ReadValue());
+
+    /// <summary>The key and the version in memory that stays valid.</summary>
+    public MvccRow Copy() => IsBorrowed ? RowCopier.CopyAlone(new(KeyMemory, Read())) : new(KeyMemory, Read());
+
+    /// <inheritdoc cref="MvccVersion.IsLiveAt"/>
+    public bool IsLiveAt(Timestamp at) => !IsTombstone && (ExpiresAt.IsZero || ExpiresAt > at);
+
+    public bool IsAt(ReadOnlySpan<byte> key) => IsValid && Key.SequenceEqual(key);
 
     /// <summary>Whether it is at a key before an exclusive end, or at any key without one.</summary>
-    public bool IsBefore(byte[]? end) => IsValid && (end is null || Key.Span.SequenceCompareTo(end) < 0);
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool IsBefore(byte[]? end) => IsValid && (end is null || Key.SequenceCompareTo(end) < 0);
 
-    /// <summary>Moves past the versions of a key that are above a timestamp. A long chain costs one seek.</summary>
-    public void SkipTo(ReadOnlySpan<byte> key, Timestamp at)
+    /// <summary>Moves past the versions of its key that are above a timestamp. A long chain costs one seek.</summary>
+    /// <returns>False if the key has no other version. The cursor is then at the next key, or at the end.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool SkipTo(Timestamp at)
     {
-        const int MaxSteps = 8;
-        for (var steps = 0; Timestamp > at && IsAt(key); steps++)
+        for (var steps = 0; Timestamp > at; steps++)
         {
-            if (steps < MaxSteps)
-                Next();
-            else
-                Seek(key, at);
+            if (steps == MaxSteps)
+                return SeekInKey(at);
+            Next();
+            if (!ContinuesKey)
+                return false;
         }
+
+        return true;
     }
 
-    protected void Show(in BlockEntry entry) => (IsValid, _entry) = (true, entry);
+    /// <summary>Moves to the newest version of the next key.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void NextKey() => SkipTo(Timestamp.Zero);
 
-    protected void ShowEnd() => IsValid = false;
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    protected void Show(byte[] keyBytes, int keyStart, int keyLength, Timestamp at, bool isTombstone, Timestamp expiry)
+    {
+        // Most keys lie in the same array as the one before, and a comparison is cheaper than a write barrier.
+        if (_keyBytes != keyBytes)
+            _keyBytes = keyBytes;
+        _keyStart = keyStart;
+        _keyLength = keyLength;
+        Timestamp = at;
+        IsTombstone = isTombstone;
+        ExpiresAt = expiry;
+        IsValid = true;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    protected void Show(VersionCursor other) =>
+        Show(other._keyBytes, other._keyStart, other._keyLength, other.Timestamp, other.IsTombstone, other.ExpiresAt);
+
+    protected void ShowEnd()
+    {
+        IsValid = false;
+        ContinuesKey = false;
+    }
+
+    private bool SeekInKey(Timestamp at)
+    {
+        Span<byte> key = stackalloc byte[_keyLength];
+        Key.CopyTo(key);
+        Seek(key, at);
+        return IsAt(key);
+    }
 }

@@ -1,0 +1,24 @@
+using GrainDb.Engine.Mvcc;
+
+namespace GrainDb.Engine.Runs;
+
+/// <summary>Gets the live rows of a scan, one after the other.</summary>
+internal interface IRowSink
+{
+    /// <param name="row">The row.</param>
+    /// <param name="isBorrowed">Whether its memory is valid only during this call. See <see cref="RowCopier"/>.</param>
+    /// <returns>False to end the slice before this row.</returns>
+    bool TryTake(in MvccRow row, bool isBorrowed);
+}
+
+/// <summary>Adds all rows of a scan to a list.</summary>
+internal sealed class RowList(List<MvccRow> rows) : IRowSink
+{
+    private RowCopier _copier;
+
+    public bool TryTake(in MvccRow row, bool isBorrowed)
+    {
+        rows.Add(isBorrowed ? _copier.Copy(row) : row);
+        return true;
+    }
+}
