@@ -10,8 +10,6 @@ public sealed partial class Keyspace<T>
 {
     private const int KeysPerPage = 5000;
 
-    private const int RowsPerLongPage = 4000;
-
     /// <summary>Reads keys from one snapshot, at their leaders.</summary>
     /// <param name="keys">At most 1 000.</param>
     /// <param name="cancellationToken">Ends the call.</param>
@@ -232,22 +230,6 @@ public sealed partial class Keyspace<T>
     private static async Task<List<Interval>?> TryCutAsync(KeyRange range, IntervalStep first) =>
         IntervalParts.Cut(range.Interval, await first.ReadRangeStartsAsync()) is { Count: > 1 } parts ? parts : null;
 
-    private IAsyncEnumerable<StoredPage> ReadPagesAsync(PageRequest request, CancellationToken cancellationToken)
-    {
-        var pages = 0;
-        return ReadAhead.PagesAsync<StoredPage>(
-            before =>
-            {
-                if (before is not null)
-                    request = request.After(before);
-
-                // The pages grow with what the caller has read, so one that it does not want is a small part of that.
-                if (++pages > 2 && request.Limit < RowsPerLongPage)
-                    request = request with { Limit = 2 * request.Limit };
-                return Backend.Keys.ScanAsync(View, request, cancellationToken);
-            },
-            page => page.Cursor is null,
-            cancellationToken
-        );
-    }
+    private IAsyncEnumerable<StoredPage> ReadPagesAsync(PageRequest first, CancellationToken cancellationToken) =>
+        ScanPages.ReadAsync(first, page => Backend.Keys.ScanAsync(View, page, cancellationToken), cancellationToken);
 }

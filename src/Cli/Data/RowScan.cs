@@ -22,7 +22,7 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
 
     public bool KeysOnly { get; init; }
 
-    /// <summary>Whether JSON values keep all their white space.</summary>
+    /// <summary>Whether JSON values keep their white space. If not, a value is valid only until the next row.</summary>
     public bool IsExact { get; init; }
 
     /// <summary>The snapshot; null before the first page.</summary>
@@ -40,8 +40,8 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
     private async IAsyncEnumerable<Row> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var view = new ReadView(keyspace, KeepsBytes: IsExact, ReadLevel.Linearizable, Session: null);
-        var request = new PageRequest(range, Math.Min(Limit ?? PageSize, PageSize)) { KeysOnly = KeysOnly };
-        await foreach (var page in ReadAhead.PagesAsync<StoredPage>(AskAsync, IsLast, cancellationToken))
+        var first = new PageRequest(range, Math.Min(Limit ?? PageSize, PageSize)) { KeysOnly = KeysOnly };
+        await foreach (var page in ScanPages.ReadAsync(first, AskAsync, cancellationToken))
         {
             ReadTimestamp = page.ReadTimestamp;
             foreach (var row in page.Rows)
@@ -51,18 +51,14 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
                 };
         }
 
-        static bool IsLast(StoredPage page) => page.Cursor is null;
-
-        async Task<StoredPage> AskAsync(StoredPage? before)
+        async Task<StoredPage> AskAsync(PageRequest request)
         {
-            if (before is not null)
-                request = request.After(before);
             var call = Call.Harmless(
                     HttpMethod.Get,
                     HttpKeys.WithAsOf(HttpKeys.PathOfPage("/v1/kv", view, request), AsOf)
                 )
                 .ScanningFrom(new(keyspace, request.Position), range.IsDescending)
-                .AcceptingRows();
+                .AcceptingRows(request.RentsMemory);
             return HttpKeys.ToStoredPage(view, await connection.SendAsync(call, cancellationToken));
         }
     }

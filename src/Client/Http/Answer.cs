@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 using System.Globalization;
 using System.Net;
@@ -15,6 +16,9 @@ namespace GrainDb.Client.Http;
 /// <summary>What came of one attempt of a request: the whole answer, or why there is none.</summary>
 internal sealed class Answer
 {
+    /// <summary>Enough for a full page. The pool should not keep the longer one that a huge value makes.</summary>
+    private const int MaxRentedBytes = 8 << 20;
+
     private readonly HttpResponseHeaders? _headers;
     private readonly BundlePart _part;
     private RowFrame? _rows;
@@ -53,6 +57,9 @@ internal sealed class Answer
 
     public ReadOnlyMemory<byte> Body { get; }
 
+    /// <summary>Returns a rented <see cref="Body"/> to its pool; null for any other. Call it at most once.</summary>
+    public Action? Release { get; private init; }
+
     /// <summary>Null for a success.</summary>
     public Failure? Failure { get; private set; }
 
@@ -82,6 +89,23 @@ internal sealed class Answer
             body,
             Problems.Read(response.StatusCode, retryAfter, response.Content.Headers.ContentType?.MediaType, body)
         );
+    }
+
+    /// <summary>
+    /// Reads the body into pooled memory. A new array for each page of a long scan would lie in the large object heap,
+    /// so that every second page would cause a full garbage collection of the application.
+    /// </summary>
+    public static async Task<Answer> RentAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
+        if (
+            !IsSuccess(response.StatusCode)
+            || response.Content.Headers.ContentLength is not (<= MaxRentedBytes and var length)
+        )
+            return await ReadAsync(response, cancellationToken);
+        var rented = ArrayPool<byte>.Shared.Rent((int)length);
+        var body = rented.AsMemory(0, (int)length);
+        await (await response.Content.ReadAsStreamAsync(cancellationToken)).ReadExactlyAsync(body, cancellationToken);
+        return new(response, body, failure: null) { Release = () => ArrayPool<byte>.Shared.Return(rented) };
     }
 
     /// <summary>Reads an answer of a bundle; null if it has no status.</summary>

@@ -49,6 +49,9 @@ internal sealed class Call
     /// <summary>Whether its page may come as a <see cref="Wire.RowFrame"/>.</summary>
     public bool AcceptsRows { get; private set; }
 
+    /// <summary>Whether the caller will call <see cref="Answer.Release"/>.</summary>
+    public bool RentsBody { get; private set; }
+
     /// <summary>
     /// Whether a frame has arrived damaged, so that further attempts ask for JSON. A gateway that takes every body for
     /// text damages each frame.
@@ -215,9 +218,10 @@ internal sealed class Call
     }
 
     /// <summary>Asks for a page as lengths and stored bytes.</summary>
-    public Call AcceptingRows()
+    public Call AcceptingRows(bool rentsBody = false)
     {
         AcceptsRows = true;
+        RentsBody = rentsBody;
         return this;
     }
 

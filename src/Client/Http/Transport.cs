@@ -288,7 +288,9 @@ internal sealed class Transport : IDisposable
                     HttpCompletionOption.ResponseHeadersRead,
                     ending.Token
                 );
-                answer = await Answer.ReadAsync(response, ending.Token);
+                answer = call.RentsBody
+                    ? await Answer.RentAsync(response, ending.Token)
+                    : await Answer.ReadAsync(response, ending.Token);
                 if (call.AcceptsRows && answer.Failure is null)
                 {
                     answer = answer.OpenRows(endpoint);

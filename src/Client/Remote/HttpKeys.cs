@@ -62,7 +62,7 @@ internal sealed class HttpKeys(Transport transport) : IKeyBackend
     {
         var call = Read(view, PathOfPage(Route, view, request), "scan")
             .ScanningFrom(LeaderOf(view, request.Position), request.Range.IsDescending)
-            .AcceptingRows();
+            .AcceptingRows(request.RentsMemory);
         return ToStoredPage(view, await transport.SendAsync(call, cancellationToken));
     }
 
@@ -188,7 +188,10 @@ internal sealed class HttpKeys(Transport transport) : IKeyBackend
             answer.ReadLastKey(page.Items),
             page.Cursor,
             page.ReadTimestamp
-        );
+        )
+        {
+            Release = answer.Release,
+        };
     }
 
     public static KeyRead ToKeyRead(ReadView view, Key key, Answer answer)

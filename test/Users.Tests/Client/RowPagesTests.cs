@@ -65,6 +65,22 @@ public sealed class RowPagesTests(ClusterFixture fixture)
         Assert.Equal([1, 2], entries.Select(entry => entry.Value));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(10)]
+    public async Task A_page_in_pooled_memory_is_whole_or_no_answer(int missingBytes)
+    {
+        using var response = new HttpResponseMessage { Content = new ByteArrayContent(TwoRows[..^missingBytes]) };
+        response.Content.Headers.ContentLength = TwoRows.Length;
+
+        var reading = Answer.RentAsync(response, Ending);
+
+        if (missingBytes == 0)
+            Assert.Equal(TwoRows, (await reading).Body.ToArray());
+        else
+            Assert.True(Transport.IsNoAnswer(await Assert.ThrowsAnyAsync<Exception>(() => reading), Ending));
+    }
+
     [Fact]
     public async Task A_page_that_stays_damaged_is_an_error_and_gives_no_entry()
     {

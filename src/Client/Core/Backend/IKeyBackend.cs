@@ -129,6 +129,9 @@ internal sealed record PageRequest(KeyRange Range, int Limit)
     /// <summary>Whether the cursor is continued in the present.</summary>
     public bool LeavesSnapshot { get; init; }
 
+    /// <summary>Whether the caller will call <see cref="StoredPage.Release"/>.</summary>
+    public bool RentsMemory { get; init; }
+
     /// <summary>The key near which the page begins. Its leader answers best.</summary>
     public Key Position { get; init; } = Range.FirstBound;
 
@@ -144,7 +147,11 @@ internal sealed record PageRequest(KeyRange Range, int Limit)
 /// <param name="LastKey">Null for a page without rows.</param>
 /// <param name="Cursor">Null on the last page.</param>
 /// <param name="ReadTimestamp">Its snapshot.</param>
-internal sealed record StoredPage(IEnumerable<StoredRow> Rows, Key? LastKey, string? Cursor, string ReadTimestamp);
+internal sealed record StoredPage(IEnumerable<StoredRow> Rows, Key? LastKey, string? Cursor, string ReadTimestamp)
+{
+    /// <summary>Returns its memory to a pool; null if it has none. Its lent values are invalid then.</summary>
+    public Action? Release { get; init; }
+}
 
 /// <summary>One step of a count or a deletion.</summary>
 /// <param name="Keys">How many it has counted or deleted.</param>
