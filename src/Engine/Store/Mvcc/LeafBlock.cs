@@ -98,27 +98,6 @@ internal sealed class LeafBlock : TreeBlock
     public bool ContinuesKeyOfPrevious(VersionSlabs slabs) =>
         Previous is { } previous && SameKey(slabs, Entries[0], previous.Entries[previous.Count - 1]);
 
-    /// <summary>
-    /// Returns the index after the last entry of this block that has the key of the entry at <paramref name="index"/>.
-    /// It reads the prefixes, and usually only one further entry.
-    /// </summary>
-    public int EndOfChain(VersionSlabs slabs, int index)
-    {
-        var equal = Prefixes[index..Count].IndexOfAnyExcept(Prefixes[index]);
-        var (low, high) = (index + 1, equal < 0 ? Count : index + equal);
-        if (SameKey(slabs, Entries[high - 1], Entries[index]))
-            return high;
-
-        // Other keys have the same prefix, and differ after it.
-        while (low < high)
-        {
-            var middle = (low + high) / 2;
-            (low, high) = SameKey(slabs, Entries[middle], Entries[index]) ? (middle + 1, high) : (low, middle);
-        }
-
-        return low;
-    }
-
     /// <summary>Whether two entries have the same key.</summary>
     public static bool SameKey(VersionSlabs slabs, in VersionEntry left, in VersionEntry right) =>
         left.KeyLength == right.KeyLength

@@ -16,7 +16,7 @@ internal static class MvccLimits
     public const int MaxValueBytes = KeyLimits.AbsoluteMaxValueBytes + 64 * 1024;
 
     /// <summary>
-    /// The most versions that one call of <see cref="MvccStore.Scan"/> examines before it returns a resume key. So an
+    /// The most keys or versions that one slice of a scan examines before it returns a resume key. So an
     /// interval full of tombstones holds the owner's lock for less than a millisecond.
     /// </summary>
     public const int MaxExaminedPerSlice = 16 * 1024;

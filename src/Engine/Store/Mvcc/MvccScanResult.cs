@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Mvcc;
 /// </param>
 /// <param name="Rows">The number of rows.</param>
 /// <param name="Bytes">The size of their keys and values; only of the keys if only keys were requested.</param>
-/// <param name="Examined">The number of examined versions, which is the cost of the slice.</param>
+/// <param name="Examined">The cost of the slice: the keys that it has passed, or a table's versions in reverse.</param>
 internal readonly record struct MvccScanResult(byte[]? ResumeKey, int Rows, long Bytes, int Examined)
 {
     /// <summary>Whether the interval is finished.</summary>

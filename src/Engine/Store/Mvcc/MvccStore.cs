@@ -182,76 +182,38 @@ internal sealed partial class MvccStore
     }
 
     /// <summary>
-    /// Adds the visible versions of a key up to a timestamp, newest first, including tombstones and expired ones, and
-    /// returns their number. The timestamp must be above <see cref="GcThreshold"/>, unless nothing was ever collected.
-    /// With <paramref name="changesOnly"/> it leaves out the tombstones of a key that did not exist. A transaction
-    /// leaves these, and needs them to conflict with other writers.
+    /// Adds the visible rows of an interval of keys at a timestamp, in descending order. It stops at the start of the
+    /// interval or at a limit: <paramref name="limit"/>, <paramref name="maxBytes"/> (which the last row may exceed) or
+    /// <see cref="MvccLimits.MaxExaminedPerSlice"/>. Ascending scans go through <see cref="CopyFrom"/>.
     /// </summary>
-    internal int History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into, bool changesOnly)
-    {
-        var added = 0;
-        var position = _tree.Seek(key, upTo.Value);
-        while (added < limit && IsAt(position, key) && IsVisible(position.Entry))
-        {
-            var (leaf, index) = position;
-            if (
-                !changesOnly
-                || !position.Entry.IsTombstone
-                || !ChangeScanner.ChangeAt(_slabs, leaf!, index).Previous.IsZero
-            )
-            {
-                into.Add(position.Entry.ToVersion(_slabs));
-                added++;
-            }
-
-            if (position.Entry.Timestamp <= GcThreshold.Value)
-                break;
-            position = index + 1 < leaf!.Count ? new(leaf, index + 1) : new(leaf.Next, 0);
-        }
-
-        return added;
-    }
-
-    /// <summary>
-    /// Adds the visible rows of an interval of keys at a timestamp. It stops at the end of the interval or at a limit:
-    /// <paramref name="limit"/>, <paramref name="maxBytes"/> (which the last row may exceed) or
-    /// <see cref="MvccLimits.MaxExaminedPerSlice"/>.
-    /// </summary>
-    /// <param name="start">Inclusive start; empty for the first key.</param>
-    /// <param name="end">Exclusive end, if there is one.</param>
-    /// <param name="hasEnd">Whether the interval has an end.</param>
+    /// <param name="keys">The interval.</param>
     /// <param name="at">The timestamp of the snapshot.</param>
     /// <param name="limit">The most rows; at least 1.</param>
     /// <param name="maxBytes">The slice ends after this many bytes of keys and values; at least 1.</param>
-    /// <param name="reverse">Whether to scan in descending order.</param>
     /// <param name="keysOnly">Whether to omit the values.</param>
     /// <param name="into">Receives the rows.</param>
     /// <param name="finder">Is told each key that the scan passes.</param>
     /// <exception cref="InvalidOperationException">
     /// <see cref="CanReadAt"/> is false. Callers must check it first.
     /// </exception>
-    internal MvccScanResult Scan(
-        ReadOnlySpan<byte> start,
-        ReadOnlySpan<byte> end,
-        bool hasEnd,
+    internal MvccScanResult ScanBackwards(
+        KeySpan keys,
         Timestamp at,
         int limit,
         int maxBytes,
-        bool reverse,
         bool keysOnly,
         List<MvccRow> into,
-        DeadKeyFinder? finder = null
+        DeadKeyFinder? finder
     )
     {
         ThrowIfCollected(at);
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(maxBytes, 1);
-        if (hasEnd && start.SequenceCompareTo(end) >= 0)
+        if (!keys.EndsAfter(keys.Start))
             return default;
-        var from = _tree.Seek(start, ulong.MaxValue);
-        var to = hasEnd ? _tree.Seek(end, ulong.MaxValue) : TreePosition.End;
-        var scanner = new VersionScanner(_slabs, _tree, at.Value, limit, maxBytes, keysOnly, into, finder);
-        return reverse ? scanner.Reverse(from, to) : scanner.Forward(from, to);
+        var from = SeekWhole(keys.Start, Timestamp.Max);
+        var to = keys.End is null ? TreePosition.End : SeekWhole(keys.End, Timestamp.Max);
+        return new ReverseScanner(_slabs, _tree, at.Value, limit, maxBytes, keysOnly, into, finder).Scan(from, to);
     }
 
     /// <summary>Adds a version. Idempotent. Versions may come in any order.</summary>
@@ -482,10 +444,6 @@ internal sealed partial class MvccStore
 
     private bool IsAt(TreePosition position, ReadOnlySpan<byte> key) =>
         position.Leaf is { } leaf && leaf.HasKey(_slabs, position.Index, key);
-
-    // Only needed for the newest version at or below the threshold. All versions above it are visible.
-    private bool IsVisible(in VersionEntry entry) =>
-        entry.Timestamp > GcThreshold.Value || entry.IsLiveAt(_slabs, GcThreshold.Value);
 
     private bool Add(ReadOnlySpan<byte> key, ulong timestamp, bool tombstone, ulong expiresAt, ReadOnlySpan<byte> value)
     {

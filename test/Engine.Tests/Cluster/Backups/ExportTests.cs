@@ -5,6 +5,7 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Tests.Eventual;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Transactions;
@@ -41,7 +42,7 @@ public sealed class ExportTests
                 1
             );
             var rows = new List<MvccRow>();
-            while (source.Export(request, end: [10], maxBytes: random.Next(1, 20), rows) is { } next)
+            while (new TableWalks(source).Export(request, end: [10], maxBytes: random.Next(1, 20), rows) is { } next)
             {
                 request = request with { Key = next.Key, Version = next.Timestamp };
                 source.SetGcThreshold(new(Math.Min(250, source.GcThreshold.Value + (ulong)random.Next(12))));

@@ -1,5 +1,6 @@
 using BenchmarkDotNet.Attributes;
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Benchmarks.Mvcc;
@@ -46,7 +47,8 @@ public class MvccBenchmarks
     {
         _rows.Clear();
         _next = (_next + 611_953) % (Count / 2);
-        return _store.Scan(_workload.Keys[_next], [], false, Latest, Batch, int.MaxValue, false, false, _rows).Rows;
+        var slice = new ScanSlice(_workload.Keys[_next], End: null, Latest, Batch, int.MaxValue);
+        return new TableWalks(_store).Scan(slice, new RowList(_rows)).Rows;
     }
 
     [Benchmark(OperationsPerInvoke = Count)]

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Benchmarks.Mvcc;
@@ -127,16 +128,9 @@ public static class MvccFigures
             rows.Clear();
             var start = reverse ? null : resume;
             var end = reverse ? resume : null;
-            var slice = store.Scan(
-                start,
-                end,
-                end is not null,
-                Latest,
-                page,
-                int.MaxValue,
-                reverse,
-                keysOnly: false,
-                rows
+            var slice = new TableWalks(store).Scan(
+                new(start ?? [], end, Latest, page, int.MaxValue, reverse),
+                new RowList(rows)
             );
             total += slice.Rows;
             resume = slice.ResumeKey;

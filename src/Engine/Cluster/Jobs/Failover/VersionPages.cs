@@ -28,7 +28,6 @@ internal static class VersionPages
             (next, var readAt) = replica.Walk(
                 (versions, threshold) =>
                 {
-                    (versions as StoreView)?.UnwantedUpTo = after;
                     var request = new RangeExport(
                         cursor.Key,
                         cursor.Timestamp,
@@ -37,7 +36,8 @@ internal static class VersionPages
                         ChangesOnly: after >= threshold,
                         range.Generation
                     );
-                    return (versions.Export(request, range.End, VersionBlock.TargetBytes, rows), threshold);
+                    var end = versions.Export(request, range.End, VersionBlock.TargetBytes, rows, unwantedUpTo: after);
+                    return (end, threshold);
                 }
             );
 

@@ -1,15 +1,18 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Runs;
 
 /// <summary>
 /// The reads that walk over many versions, with the meaning that they have in <see cref="MvccStore"/>.
 /// <see cref="TableWalks"/> does them for a table alone, and <see cref="StoreView"/> for a store with layers.
+/// <see cref="VersionReads"/> has those that need only <see cref="NewWalk"/>.
 /// </summary>
 internal interface IVersionWalks
 {
+    /// <summary>The GC threshold. Nobody may read below it.</summary>
+    Timestamp Threshold { get; }
+
     /// <summary>The live version of a key; null if it has none.</summary>
     MvccVersion? Get(ReadOnlySpan<byte> key, Timestamp at);
 
@@ -28,11 +31,6 @@ internal interface IVersionWalks
     /// origin, or nothing.
     /// </summary>
     List<MvccRow> Between(byte[] start, byte[]? end, Timestamp after, Timestamp upTo, int limit, bool withOrigins);
-
-    /// <summary>It may end one version after it has <see cref="KeyLimits.MaxScanPageBytes"/>.</summary>
-    void History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into, bool changesOnly);
-
-    ChangeCursor? Export(RangeExport request, byte[]? end, int maxBytes, List<MvccRow> into);
 
     ChangeCursor? Changes(ChangeCursor from, byte[]? end, ChangeSelection selection);
 

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 
 namespace GrainDb.Engine.Runs;
@@ -27,9 +26,6 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
 
     /// <summary>The active table had no older version when the view was opened.</summary>
     public Timestamp OldestInTable { get; } = table?.Oldest ?? Timestamp.Max;
-
-    /// <summary>An export may leave out the versions up to this timestamp.</summary>
-    public Timestamp UnwantedUpTo { get; set; }
 
     private Lock Gate => layers.Directory.Gate;
 
@@ -127,54 +123,6 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
         }
 
         return rows;
-    }
-
-    public void History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into, bool changesOnly)
-    {
-        using var cursor = NewWalk(ReadMode.ThroughCache);
-        cursor.Seek(key, upTo);
-        for (var (added, bytes) = (0, 0L); added < limit && cursor.IsAt(key); )
-        {
-            var isLast = cursor.Timestamp <= threshold;
-            if (isLast && !cursor.IsLiveAt(threshold))
-                return;
-            var version = cursor.Copy().Version;
-            cursor.Next();
-            if (changesOnly && version.IsTombstone && !(cursor.IsAt(key) && cursor.IsLiveAt(version.Timestamp)))
-                continue;
-            into.Add(version);
-            if (isLast || bytes >= KeyLimits.MaxScanPageBytes)
-                return;
-            (added, bytes) = (added + 1, bytes + version.Value.Length);
-        }
-    }
-
-    public ChangeCursor? Export(RangeExport request, byte[]? end, int maxBytes, List<MvccRow> into)
-    {
-        ThrowIfCollected(request.UpTo);
-        var floor = Timestamp.Later(request.After, threshold);
-        using var cursor = NewWalk(ReadMode.PastCache, part =>
-            part.Newest > (request.ChangesOnly ? floor : UnwantedUpTo)
-        );
-        cursor.Seek(request.Key, request.Version);
-        for (var (examined, bytes) = (0, 0); cursor.IsBefore(end); examined++)
-        {
-            if (examined == MvccLimits.MaxExaminedPerSlice || bytes >= maxBytes)
-                return PlaceOf(cursor);
-            var isAbove = cursor.Timestamp > floor;
-            if (isAbove ? cursor.Timestamp <= request.UpTo : !request.ChangesOnly && cursor.IsLiveAt(floor))
-            {
-                into.Add(cursor.Copy());
-                bytes += cursor.Payload;
-            }
-
-            if (isAbove)
-                cursor.Next();
-            else
-                cursor.NextKey();
-        }
-
-        return null;
     }
 
     public void Dispose() => _hold.Dispose();

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Runs;
 
@@ -15,14 +14,19 @@ internal sealed class TableWalks(MvccStore table, Lock? gate = null) : IVersionW
     private readonly Lock _gate = gate ?? new();
     private readonly long? _watch = gate is null ? null : table.EmptyIntervals.Watch();
 
+    public Timestamp Threshold { get; } = table.GcThreshold;
+
     public MvccVersion? Get(ReadOnlySpan<byte> key, Timestamp at)
     {
         lock (_gate)
             return table.TryGet(key, at, out var version) ? version : null;
     }
 
-    public VersionWalk NewWalk(ReadMode mode, Func<VersionSummary, bool>? isWanted = null) =>
-        new([new TableCursor(table, _gate)]);
+    public VersionWalk NewWalk(ReadMode mode, Func<VersionSummary, bool>? isWanted = null)
+    {
+        lock (_gate)
+            return new(isWanted?.Invoke(Layers.SummaryOf(table)) == false ? [] : [new TableCursor(table, _gate)]);
+    }
 
     public MvccScanResult Scan(ScanSlice slice, IRowSink? sink)
     {
@@ -68,18 +72,6 @@ internal sealed class TableWalks(MvccStore table, Lock? gate = null) : IVersionW
         return rows;
     }
 
-    public void History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into, bool changesOnly)
-    {
-        lock (_gate)
-            table.History(key, upTo, limit, into, changesOnly);
-    }
-
-    public ChangeCursor? Export(RangeExport request, byte[]? end, int maxBytes, List<MvccRow> into)
-    {
-        lock (_gate)
-            return table.Export(request, end, maxBytes, into);
-    }
-
     public ChangeCursor? Changes(ChangeCursor from, byte[]? end, ChangeSelection selection)
     {
         lock (_gate)
@@ -107,14 +99,11 @@ internal sealed class TableWalks(MvccStore table, Lock? gate = null) : IVersionW
         MvccScanResult result;
         lock (_gate)
         {
-            result = table.Scan(
-                slice.Start,
-                slice.End,
-                slice.End is not null,
+            result = table.ScanBackwards(
+                new(slice.Start, slice.End),
                 slice.At,
                 slice.Limit,
                 slice.MaxBytes,
-                reverse: true,
                 slice.IsKeysOnly || sink is null,
                 rows,
                 slice.Finder

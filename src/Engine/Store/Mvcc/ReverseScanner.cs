@@ -4,16 +4,13 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// One slice of a scan over the tree. Its cost depends on the number of keys and not on their versions, because it uses
-/// a search to skip long version chains.
+/// One slice of a descending scan over the tree. Its cost depends on the number of keys and not on their versions,
+/// because it uses a search to skip long version chains.
 /// </summary>
-internal ref struct VersionScanner
+internal ref struct ReverseScanner
 {
     // The most entries of a chain to step over before a search is cheaper.
     private const int MaxSteps = 16;
-
-    // A jump over the rest of a chain in one leaf counts as at most this many steps, so a third leaf means a search.
-    private const int StepsOfJump = MaxSteps / 2;
 
     private readonly VersionSlabs _slabs;
     private readonly VersionTree _tree;
@@ -27,7 +24,7 @@ internal ref struct VersionScanner
     private long _bytes;
     private int _examined;
 
-    public VersionScanner(
+    public ReverseScanner(
         VersionSlabs slabs,
         VersionTree tree,
         ulong at,
@@ -52,75 +49,10 @@ internal ref struct VersionScanner
         _rows >= _limit || _bytes >= _maxBytes || _examined >= MvccLimits.MaxExaminedPerSlice;
 
     /// <summary>
-    /// Scans in ascending order from <paramref name="from"/>, which must be the first version of a key, to before
-    /// <paramref name="to"/>.
-    /// </summary>
-    public MvccScanResult Forward(TreePosition from, TreePosition to)
-    {
-        var (leaf, index) = from;
-        var steps = 0;
-        var decided = false;
-        while (leaf is not null)
-        {
-            var isLast = ReferenceEquals(leaf, to.Leaf);
-            var end = isLast ? to.Index : leaf.Count;
-            for (; index < end; index++)
-            {
-                if (index > 0 ? leaf.ContinuesKey(_slabs, index) : leaf.ContinuesKeyOfPrevious(_slabs))
-                {
-                    // The scan begins with the first version of a key, so this is an older version of the same key.
-                    if (steps >= MaxSteps)
-                        break;
-                    if (decided)
-                    {
-                        var last = leaf.EndOfChain(_slabs, index) - 1;
-                        var cost = Math.Min(last - index + 1, StepsOfJump);
-                        (index, steps, _examined) = (last, steps + cost, _examined + cost);
-                        continue;
-                    }
-
-                    steps++;
-                }
-                else
-                {
-                    if (IsFull)
-                        return Result(leaf.Entries[index].Key(_slabs));
-                    steps = 0;
-                    Pass(leaf.Entries[index]);
-                }
-
-                _examined++;
-                ref var entry = ref leaf.Entries[index];
-                decided = entry.Timestamp <= _at;
-                if (decided && entry.IsLiveAt(_slabs, _at))
-                    Add(entry);
-            }
-
-            if (index < end)
-            {
-                // In a long chain: search for its visible version or for its end.
-                (leaf, index) = _tree.Seek(leaf.Entries[index].Key(_slabs), decided ? 0 : _at);
-                steps = 0;
-                continue;
-            }
-
-            if (isLast)
-                break;
-            leaf = leaf.Next;
-            index = 0;
-        }
-
-        return Result([]) with
-        {
-            ResumeKey = null,
-        };
-    }
-
-    /// <summary>
     /// Scans in descending order from before <paramref name="to"/> to <paramref name="from"/>. Both must be the first
     /// version of a key or the end.
     /// </summary>
-    public MvccScanResult Reverse(TreePosition from, TreePosition to)
+    public MvccScanResult Scan(TreePosition from, TreePosition to)
     {
         var position = to;
         while (position != from)
