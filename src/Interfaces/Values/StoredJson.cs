@@ -1,10 +1,9 @@
-using System.Text.Json;
 using System.Text.Unicode;
 
 namespace GrainDb.Interfaces.Values;
 
 /// <summary>Which stored values count as JSON. Answers and queries must agree on it.</summary>
-internal static class StoredJson
+public static class StoredJson
 {
     /// <summary>
     /// Deeper documents count as text, because common parsers accept only 64 levels, including those around the value.
@@ -25,21 +24,6 @@ internal static class StoredJson
             || essence.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
     }
 
-    public static bool IsDocument(ReadOnlySpan<byte> value, int maxDepth = MaxDepth)
-    {
-        var reader = new Utf8JsonReader(value, new() { MaxDepth = maxDepth });
-        try
-        {
-            while (reader.Read())
-            {
-                // reading to the end checks the document
-            }
-
-            return Utf8.IsValid(value);
-        }
-        catch (JsonException)
-        {
-            return false;
-        }
-    }
+    public static bool IsDocument(ReadOnlySpan<byte> value, int maxDepth = MaxDepth) =>
+        JsonSyntax.IsValid(value, maxDepth) && Utf8.IsValid(value);
 }
