@@ -143,7 +143,7 @@ public sealed class LateIndexTests : IDisposable
     public void A_bulk_write_goes_on_after_a_second()
     {
         _calm.CreateIndex("{'path':'$.n'}");
-        var earlier = Await(Write("a", Rows)).CommitTimestamp;
+        var earlier = Await(Write("a", 2 * Rows)).CommitTimestamp;
         Cluster.Wait(TimeSpan.FromMilliseconds(60));
         var began = Cluster.World.Elapsed;
 

@@ -33,6 +33,16 @@ public sealed class QueryTests
     }
 
     [LongFact]
+    public void Indexes_are_kept_beside_ranges_that_compute_no_differences()
+    {
+        using var made = DeliberateErrors.Make(typeof(IndexFaults), nameof(IndexFaults.NoDifferences));
+
+        Assert.All(Enumerable.Range(Effort.FirstSeed, 20), seed =>
+            Assert.Null(QueryRun.One(seed, Trace.None).Violation)
+        );
+    }
+
+    [LongFact]
     public void Narrow_indexes_are_widened_under_writers_and_queries()
     {
         using var made = DeliberateErrors.Make(typeof(IndexFaults), nameof(IndexFaults.BuildsNarrow));
@@ -78,7 +88,8 @@ public sealed class QueryTests
 
     [LongTheory]
     [InlineData(nameof(IndexFaults.NoDoing), 2, "has other entries")]
-    [InlineData(nameof(IndexFaults.NoRowCheck), 9, "has other entries")]
+    [InlineData(nameof(IndexFaults.NoRowCheck), 2, "has other entries")]
+    [InlineData(nameof(IndexFaults.OnlyEntriesChange), 10, "has other entries")]
     [InlineData(nameof(IndexFaults.IgnoresLaterMatches), 2, "has other entries than the model")]
     [InlineData(nameof(IndexFaults.QuietPastIntent), 2, "misses an acknowledged write")]
     [InlineData(nameof(IndexFaults.NoWait), 1, "misses an acknowledged write")]

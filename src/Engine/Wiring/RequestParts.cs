@@ -65,7 +65,8 @@ internal sealed class RequestParts : IDisposable
         OneRequest = new(new(Context, view, router), Refusals, Leases, time);
         Indexes = new(control.Catalog, nodes, router, Keys, Lookups, SystemTransactions, clock, time)
         {
-            Batch = host.Bounds.IndexBatch,
+            Sizes = host.Bounds.IndexSizes,
+            Memory = replicas.Memory,
             MaxSortedMatches = host.Bounds.MaxSortedMatches,
             MissesBeforeChange = host.Bounds.MissesBeforeChange,
         };

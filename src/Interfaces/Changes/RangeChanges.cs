@@ -81,6 +81,13 @@ public sealed record RangeChanges
     /// </summary>
     [Id(13)]
     public bool IsOfIndexer { get; init; }
+
+    /// <summary>
+    /// Asks for <see cref="RangeChangesResult.Difference"/>; null for the changes. The leader then waits only for
+    /// <see cref="AtLeast"/>. Up to <see cref="MaxChanges"/> recent changes are looked up, and a walk finds more.
+    /// </summary>
+    [Id(14)]
+    public WantedDifference? Difference { get; init; }
 }
 
 /// <summary>One committed version, or the expiry of one.</summary>
@@ -153,6 +160,10 @@ public sealed record RangeChangesResult : IFailable<RangeChangesResult>
     /// </summary>
     [Id(4)]
     public bool IsWhole { get; init; }
+
+    /// <summary>Null unless it was asked for, and <see cref="Resolved"/> has reached its later timestamp.</summary>
+    [Id(5)]
+    public DifferencePage? Difference { get; init; }
 
     /// <summary>A request that failed.</summary>
     public static RangeChangesResult Failed(Failure failure) => new() { Failure = failure };

@@ -140,7 +140,13 @@ internal sealed record Profile
             CheckpointBlockBytes = CheckpointBlockBytes,
             MaxResolutions = MaxResolutions,
             MaxLeaseKeys = MaxLeaseKeys,
-            IndexBatch = IndexBatch,
+            IndexSizes = new()
+            {
+                Transaction = IndexBatch,
+                Batch = IndexBatch,
+                PageBytes = 32 * IndexBatch,
+                ChunkBytes = 128 * IndexBatch,
+            },
             BulkWrites = BulkWrites,
             MaxSortedMatches = MaxSortedMatches,
             MissesBeforeChange = MissesBeforeChange,

@@ -35,8 +35,7 @@ internal sealed record NodeBounds
 
     public TimeSpan PauseBetweenRebuilds { get; init; } = ReplicaLife.DefaultRebuildPause;
 
-    /// <summary>The entries after which an indexer commits a transaction.</summary>
-    public int IndexBatch { get; init; } = 2_000;
+    public IndexSizes IndexSizes { get; init; } = new();
 
     /// <summary>A request with so many writes waits for its indexes.</summary>
     public int BulkWrites { get; init; } = 100;

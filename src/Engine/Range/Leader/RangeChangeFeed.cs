@@ -32,6 +32,7 @@ internal sealed class RangeChangeFeed
     private readonly RangeReplica _replica;
     private readonly TimeProvider _time;
     private readonly ChangeWalks _walks;
+    private readonly RangeDifferences _differences;
 
     // The replica's gate guards the following fields. A reader that finds no changes joins the watchers before it
     // leaves the gate, so it misses none.
@@ -49,6 +50,7 @@ internal sealed class RangeChangeFeed
         _leadership = leadership;
         _proposals = proposals;
         _walks = new(leadership);
+        _differences = new(leadership, _walks);
         _replica = leadership.Replica;
         _time = leadership.Options.Time;
         _protections = new ChangeProtections(_time);
@@ -76,6 +78,8 @@ internal sealed class RangeChangeFeed
         var hasFilled = false;
         lock (_replica.Gate)
             _leadership.Requests.Count();
+        if (request.Difference is not null)
+            return await ReadDifferenceAsync(request, interval, until, cancellationToken);
         while (true)
         {
             ChangeSelection selection = null!;
@@ -83,12 +87,9 @@ internal sealed class RangeChangeFeed
             ChangeWatchers.Watcher? watcher = null;
             Failure? Select()
             {
-                if (Check(request, interval, after) is { } refused)
+                if (Admit(request, interval, after) is { } refused)
                     return refused;
-                _askedAt = _time.GetTimestamp();
-                _leadership.Log!.Hurry();
                 hadNoIntents = _replica.Transactions.Prepared.Oldest is null;
-                _replica.Store.Table.RememberRecent(_replica.Clock.Now(), _replica.Options.Capacity.RecentChanges);
                 selection = interval.Select(after, Resolved());
                 isRemembered = interval.TryAddRecent(_replica.Store, selection);
                 if (isRemembered && !interval.TryAddExpiries(_replica.Store, selection))
@@ -222,10 +223,77 @@ internal sealed class RangeChangeFeed
     private static bool HasResult(ChangeSelection selection, RangeChanges request) =>
         selection.Count > 0 || selection.UpTo >= request.AtLeast;
 
+    /// <summary>Waits until the later snapshot of a difference is final, and looks for its keys in memory.</summary>
+    private async ValueTask<RangeChangesResult> ReadDifferenceAsync(
+        RangeChanges request,
+        ChangeInterval interval,
+        long until,
+        CancellationToken cancellationToken
+    )
+    {
+        var mayWait = request.Wait > TimeSpan.Zero;
+        var hasFilled = false;
+        while (true)
+        {
+            var resolved = Timestamp.Zero;
+            var fills = false;
+            ChangeSelection? recent = null;
+            ChangeWatchers.Watcher? watcher = null;
+            Failure? Select()
+            {
+                if (Admit(request, interval, request.After) is { } refused)
+                    return refused;
+                resolved = Resolved();
+                if (resolved < request.AtLeast)
+                {
+                    watcher = mayWait ? new(interval, seen: Timestamp.Max, request.AtLeast, until) : null;
+                    return watcher is null || _watchers.TryAdd(watcher) ? null : TooManyWatchers();
+                }
+
+                var selection = interval.Select(request.After, request.AtLeast);
+                if (request.After == request.AtLeast || !interval.TryAddRecent(_replica.Store, selection))
+                    return null;
+                if (selection.IsWhole && !interval.TryAddExpiries(_replica.Store, selection))
+                    fills =
+                        !hasFilled
+                        && _replica.Store.Table.RememberExpiries(selection, _replica.Options.Capacity.RecentChanges);
+                else if (selection.IsWhole)
+                    recent = selection;
+                return null;
+            }
+
+            if (await _leadership.ReadAsync<Failure?>(_ => Select()) is { } unselected)
+                return RangeChangesResult.Failed(unselected);
+            if (fills)
+            {
+                await FillExpiriesAsync(isUrgent: true);
+                hasFilled = true;
+                continue;
+            }
+
+            if (resolved >= request.AtLeast)
+                return await _differences.ReadAsync(request, interval, recent);
+            if (watcher is null)
+                return await _leadership.ConfirmReadAsync(resolved) is { } unconfirmed
+                    ? RangeChangesResult.Failed(unconfirmed)
+                    : new() { Resolved = resolved };
+            try
+            {
+                mayWait = await watcher.Task.WaitAsync(cancellationToken);
+            }
+            finally
+            {
+                lock (_replica.Gate)
+                    _watchers.Remove(watcher);
+            }
+        }
+    }
+
     /// <summary>
-    /// Returns why a request is refused; null if it is not. Raises the clock to the requested timestamp.
+    /// Returns why a request is refused; null if it is not. Then it raises the clock to the requested timestamp, and
+    /// has the store remember its newest versions.
     /// </summary>
-    private Failure? Check(RangeChanges request, ChangeInterval interval, Timestamp after)
+    private Failure? Admit(RangeChanges request, ChangeInterval interval, Timestamp after)
     {
         Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (_leadership.CheckServing(request.Generation) is { } refused)
@@ -238,6 +306,9 @@ internal sealed class RangeChangeFeed
         if (!_replica.Clock.TryReceive(ahead))
             return RangeFailures.Invalid($"{ahead} is too far ahead of this node's clock");
         _protections.Renew(request.Feed, request.Hold);
+        _askedAt = _time.GetTimestamp();
+        _leadership.Log!.Hurry();
+        _replica.Store.Table.RememberRecent(_replica.Clock.Now(), _replica.Options.Capacity.RecentChanges);
         return null;
     }
 

@@ -1,6 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Filters;
-using GrainDb.Engine.Records;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -8,14 +8,18 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Queries;
 
 /// <summary>
-/// Commits entries together with the <see cref="ProgressRow"/>, on the condition that nobody else has written that row.
+/// Writes the entries of an index and its <see cref="ProgressRow"/>. Each transaction checks that nobody else has
+/// written that row. A few entries are committed together with the row. For many, the row first records what is being
+/// written. Whoever finds it so writes the same entries again, so a batch that comes late or twice does no harm.
 /// After any failure the indexer needs a new writer, which reads the row again.
 /// </summary>
 internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
 {
-    /// <summary>Whether each entry is put, or else deleted. A long step can meet a key twice.</summary>
-    private readonly Dictionary<ReadOnlyMemory<byte>, bool> _changes = new(KeyComparer.Instance);
-    private int _bytes;
+    /// <summary>The chunk that is being written while its caller collects the next.</summary>
+    private Task _writing = Task.CompletedTask;
+
+    /// <summary>Those of the written chunks, which the next row gets.</summary>
+    private int _lenientMarks;
 
     /// <summary>The stored row.</summary>
     public ProgressRow Row { get; private set; } =
@@ -30,10 +34,6 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
 
     /// <summary>Of the stored row; zero if there is none yet.</summary>
     public Timestamp Version { get; private set; }
-
-    public bool IsEmpty => _changes.Count == 0;
-
-    public bool IsFull => _changes.Count >= context.Batch || _bytes >= ComputedEntries.FullBytes;
 
     public async Task LoadAsync(CancellationToken stopping)
     {
@@ -50,54 +50,110 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
         SeenAt = read.ReadTimestamp;
     }
 
-    /// <summary>Notes the difference between the sorted entries of two values of a key.</summary>
-    public void Replace(byte[][] before, byte[][] after)
+    /// <summary>Whether the entries of one more key might not fit into the transaction of the row.</summary>
+    public bool FillsTransaction(EntryBuffer entries) =>
+        entries.Count >= context.Sizes.Transaction || entries.Length >= ComputedEntries.FullBytes;
+
+    /// <summary>Commits the row together with a <see cref="EntryPage">page</see> of entries.</summary>
+    public async Task CommitAsync(ProgressRow next, byte[] page, CancellationToken stopping)
     {
-        Note(before, except: after, isPut: false);
-        Note(after, except: before, isPut: true);
+        using var chunk = new EntryChunk(context);
+        chunk.Add(page);
+        await chunk.SortAsync(isUrgent: true);
+        await CommitAsync(next, chunk, stopping);
     }
 
-    /// <summary>Notes the entries of keys that had none.</summary>
-    public void Add(IEnumerable<ReadOnlyMemory<byte>> entries)
+    /// <summary>Begins to write a chunk, once the previous one is written. It disposes the chunk.</summary>
+    /// <param name="pending">The row that has a successor write these entries again.</param>
+    /// <param name="chunk">Not sorted yet.</param>
+    /// <param name="stopping">Ends the writing.</param>
+    public async Task BeginAsync(ProgressRow pending, EntryChunk chunk, CancellationToken stopping)
     {
-        foreach (var entry in entries)
-            _bytes += _changes.TryAdd(entry, true) ? entry.Length : 0;
+        await chunk.SortAsync(isUrgent: pending.Built is null);
+        await BeginSortedAsync(pending, chunk, stopping);
     }
 
-    public async Task CommitAsync(ProgressRow next, CancellationToken stopping)
+    /// <summary>Writes the last chunk, and commits the row that follows it.</summary>
+    public async Task FinishAsync(ProgressRow pending, ProgressRow next, EntryChunk chunk, CancellationToken stopping)
     {
-        next = next with
+        await chunk.SortAsync(isUrgent: pending.Built is null);
+        var isSmall = chunk.Count <= context.Sizes.Transaction && chunk.Bytes <= ComputedEntries.FullBytes;
+        if (!isSmall)
+            await BeginSortedAsync(pending, chunk, stopping);
+        await CommitAsync(next, isSmall ? chunk : null, stopping);
+    }
+
+    private static void Pack(PackedWritesBuilder batch, EntryChunk chunk, int at)
+    {
+        if (chunk.IsPut(at))
+            batch.Put(chunk[at], []);
+        else
+            batch.Delete(chunk[at]);
+    }
+
+    private async Task BeginSortedAsync(ProgressRow pending, EntryChunk chunk, CancellationToken stopping)
+    {
+        await _writing;
+        _lenientMarks |= chunk.LenientMarks;
+        if (pending != Row with { LenientMarks = pending.LenientMarks })
+            await CommitAsync(pending, chunk: null, stopping);
+        _writing = WriteAsync(chunk, stopping);
+        _writing.Abandon(); // if the caller fails before it asks again
+    }
+
+    private async Task CommitAsync(ProgressRow next, EntryChunk? chunk, CancellationToken stopping)
+    {
+        await _writing;
+        next = next with { LenientMarks = Row.LenientMarks | _lenientMarks | (chunk?.LenientMarks ?? 0) };
+        var writes = new PackedWritesBuilder(index.Entries);
+        writes.Put(ProgressRow.Key.Span, next.Encode());
+        for (var at = 0; at < chunk?.Count; at++)
+            Pack(writes, chunk, at);
+        var committed = await TransactAsync(writes.Build(writer: 0), stopping);
+        (Row, Version, SeenAt) = (next, committed, committed);
+    }
+
+    private async Task WriteAsync(EntryChunk chunk, CancellationToken stopping)
+    {
+        using (chunk)
+            await WriteBatchesAsync(chunk, from: 0, stopping);
+    }
+
+    /// <summary>
+    /// Each batch lies in one range, and does not write the row, so that range commits it without intents. The next
+    /// batch is sent while this one is replicated.
+    /// </summary>
+    private async Task WriteBatchesAsync(EntryChunk chunk, int from, CancellationToken stopping)
+    {
+        var batch = new PackedWritesBuilder(index.Entries);
+        var previous = Task.CompletedTask;
+        while (from < chunk.Count)
         {
-            LenientMarks = _changes.Keys.Aggregate(Row.LenientMarks, (marks, entry) =>
-                marks | LenientEntries.BitOf(entry.Span)
-            ),
-        };
+            var range = index.FindEntries(context.Catalog.Current!)?.Find(chunk[from]);
+            var end = range?.End is { } bound ? chunk.CountBelow(bound) : chunk.Count;
+            for (; from < end && batch.Count < context.Sizes.Batch && !batch.IsFull; from++)
+                Pack(batch, chunk, from);
+            var sent = TransactAsync(batch.Build(writer: 0), stopping);
+            sent.Abandon();
+            await previous;
+            previous = sent;
+        }
+
+        await previous;
+    }
+
+    private async Task<Timestamp> TransactAsync(PackedWrites writes, CancellationToken stopping)
+    {
         var kind = Version.IsZero ? CheckKind.NotExists : CheckKind.VersionEquals;
+        var isChecked = !IndexFaults.NoRowCheck && !(IndexFaults.NoBatchCheck && writes.KeyAt(0).Span is not [0]);
         var request = new TransactRequest
         {
-            Checks = IndexFaults.NoRowCheck ? [] : [new(index.Entries, ProgressRow.Key, kind, Version, default)],
-            Writes =
-            [
-                Write(ProgressRow.Key, WriteKind.Put, next.Encode()),
-                .. _changes.Select(each => Write(each.Key, each.Value ? WriteKind.Put : WriteKind.Delete, [])),
-            ],
+            Checks = isChecked ? [new(index.Entries, ProgressRow.Key, kind, Version, default)] : [],
+            Writes = writes,
         };
         var result = await context.Transactions.TransactAsync(request, IndexContext.CallTimeout, stopping);
         if (!result.OrThrow().Committed)
             throw new GrainDbException(Failure.NotApplied(ErrorCode.VersionMismatch, "another indexer has written"));
-        (Row, Version, SeenAt, _bytes) = (next, result.CommitTimestamp, result.CommitTimestamp, 0);
-        _changes.Clear();
+        return result.CommitTimestamp;
     }
-
-    private void Note(byte[][] entries, byte[][] except, bool isPut)
-    {
-        foreach (var entry in entries)
-        {
-            if (Array.BinarySearch(except, entry, ByteOrder.Instance) < 0 && _changes.TryAdd(entry, isPut))
-                _bytes += entry.Length;
-        }
-    }
-
-    private TransactWrite Write(ReadOnlyMemory<byte> key, WriteKind kind, byte[] value) =>
-        new(index.Entries, new(key, kind, value, "", WriteCondition.None, TimeToLive: null), Increment: null);
 }

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Keys;
+using GrainDb.Engine.Memory;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
@@ -25,8 +26,9 @@ internal sealed record IndexContext(
     /// <summary>The time limit of an indexer's calls.</summary>
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
-    /// <inheritdoc cref="NodeBounds.IndexBatch"/>
-    public required int Batch { get; init; }
+    public required IndexSizes Sizes { get; init; }
+
+    public required MemoryGuard Memory { get; init; }
 
     /// <inheritdoc cref="NodeBounds.MaxSortedMatches"/>
     public required int MaxSortedMatches { get; init; }
@@ -36,6 +38,9 @@ internal sealed record IndexContext(
 
     /// <summary>Whether lenient filters and entries may be used. Nodes of 0.7.0 know neither.</summary>
     public bool MayBeLenient => Catalog.Current!.AllNodesKnow(NodeRow.FormatOf080);
+
+    /// <summary>Whether all ranges compute differences. Those of 0.7.0 do not.</summary>
+    public bool HasDifferences => Catalog.Current!.AllNodesKnow(NodeRow.FormatOf080) && !IndexFaults.NoDifferences;
 
     /// <summary>Asks the indexer, at the leader of the index's first range.</summary>
     public ValueTask<IndexProgress> AskAsync(

@@ -12,6 +12,14 @@ internal static class IndexFaults
         NoDoing = new(),
         // A transaction does not check the row of progress.
         NoRowCheck = new(),
+        // A batch of a chunk does not check the row of progress.
+        NoBatchCheck = new(),
+        // A build does not record the end of a chunk before it writes the entries.
+        NoChunkEnd = new(),
+        // A step takes the keys for unchanged if no entry differs.
+        OnlyEntriesChange = new(),
+        // The ranges compute no differences, as beside nodes of 0.7.0. The older ways must make up for that.
+        NoDifferences = new(),
         // A build writes only the entries of release 0.4.0. The widening must make up for that.
         BuildsNarrow = new(),
         // A build writes only the entries of release 0.7.0. The widening must make up for that too.

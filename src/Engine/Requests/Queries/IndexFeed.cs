@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Queries;
 
 /// <summary>
 /// The changes of an index's keys, range by range, by one view of the catalog. An indexer needs no order between keys,
-/// so nothing merges them. If the ranges change, the step fails, and the next one has the new ranges.
+/// so nothing merges them. A request for the changes of a range fails if its bounds have changed.
 /// </summary>
 internal sealed class IndexFeed
 {
@@ -44,7 +44,7 @@ internal sealed class IndexFeed
             Start = start,
             End = end,
             Filter = isFiltered ? new(keys.Start, keys.End) : null,
-            MaxChanges = context.Batch * Math.Max(1, MaxBatches / Ranges.Length),
+            MaxChanges = context.Sizes.Transaction * Math.Max(1, MaxBatches / Ranges.Length),
             MaxBytes = Math.Max(MinAnswerBytes, MaxBytes / Ranges.Length),
             Feed = index.Id,
             Hold = hold,
@@ -56,6 +56,12 @@ internal sealed class IndexFeed
     public KeyspaceMap Map { get; }
 
     public RangeDescriptor[] Ranges { get; }
+
+    /// <summary>The inclusive start of the index's routing keys.</summary>
+    public byte[] Start => _template.Start;
+
+    /// <summary>Their exclusive end; null for none.</summary>
+    public byte[]? End => _template.End;
 
     /// <summary>The router does not repeat this code.</summary>
     private static Failure Changed => Failure.NotApplied(ErrorCode.PlanOutdated, "the ranges have changed");
@@ -104,6 +110,36 @@ internal sealed class IndexFeed
     }
 
     /// <summary>
+    /// Asks the range that has the start of a part for a difference, whichever range that is by now. It waits a moment
+    /// until that range knows all commits up to the later timestamp.
+    /// </summary>
+    public async Task<RangeChangesResult> AskAsync(
+        KeyPart part,
+        Timestamp after,
+        Timestamp upTo,
+        WantedDifference wanted,
+        CancellationToken stopping
+    )
+    {
+        var request = _template with
+        {
+            After = after,
+            AtLeast = upTo,
+            Start = part.Start,
+            End = part.End,
+            MaxChanges = _context.Sizes.Transaction,
+            MaxBytes = int.MaxValue,
+            Difference = wanted,
+        };
+        var first = await AskAsync(Find, request, IndexContext.CallTimeout, stopping);
+        return first.Difference is null
+            ? await AskAsync(Find, request with { Wait = RangeWait }, 3 * RangeWait, stopping)
+            : first;
+
+        RangeDescriptor? Find(CatalogSnapshot view) => view.FindActive(_index.Keyspace)?.Find(part.Start);
+    }
+
+    /// <summary>
     /// Returns all changes after a timestamp and up to a present one, which has every acknowledged write. Returns null
     /// if one answer of each range does not prove that.
     /// </summary>
@@ -133,8 +169,25 @@ internal sealed class IndexFeed
         return changes.Exists(change => change.Version > present) ? null : (changes, present);
     }
 
-    private async Task<RangeChangesResult> AskAsync(
+    private Task<RangeChangesResult> AskAsync(
         RangeDescriptor range,
+        RangeChanges request,
+        TimeSpan timeout,
+        CancellationToken stopping
+    )
+    {
+        return AskAsync(FindUnchanged, request, timeout, stopping);
+
+        RangeDescriptor? FindUnchanged(CatalogSnapshot view) =>
+            view.FindRange(range.Id) is { } now
+            && now.Start.AsSpan().SequenceEqual(range.Start)
+            && now.End.AsSpan().SequenceEqual(range.End)
+                ? now
+                : null;
+    }
+
+    private async Task<RangeChangesResult> AskAsync(
+        Func<CatalogSnapshot, RangeDescriptor?> find,
         RangeChanges request,
         TimeSpan timeout,
         CancellationToken stopping
@@ -143,17 +196,14 @@ internal sealed class IndexFeed
         var answer = await _context.Router.RunAsync(
             RequestKind.Read,
             view =>
-                view.Indexes.ContainsKey(_index.Entries)
-                && view.FindRange(range.Id) is { } now
-                && now.Start.AsSpan().SequenceEqual(range.Start)
-                && now.End.AsSpan().SequenceEqual(range.End)
+                view.Indexes.ContainsKey(_index.Entries) && find(view) is { } range
                     ? _context
                         .Router.Leader(range.Id)
-                        .ChangesAsync(request with { Generation = now.Generation }, CancellationToken.None)
+                        .ChangesAsync(request with { Generation = range.Generation }, CancellationToken.None)
                     : new(RangeChangesResult.Failed(Changed)),
             timeout,
             stopping,
-            view => [view.FindRange(range.Id)]
+            view => [find(view)]
         );
         return answer.OrThrow();
     }

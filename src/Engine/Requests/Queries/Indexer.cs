@@ -138,12 +138,13 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         var writer = _writer ??= await LoadAsync(stopping);
         var before = _progress!;
         var isRecent = context.LagOf(before) < BuildBetweenSteps;
-        if (isRecent && writer.Row is { Built: not null, Doing.IsZero: true })
+        if (writer.Row.ChunkEnd is not null || (isRecent && writer.Row is { Built: not null, Doing.IsZero: true }))
             return await BuildAsync(writer, before.Done, stopping);
 
         var wanted = Wanted > before.Done ? Wanted : Timestamp.Later(context.Clock.Now(), before.Done.Next);
-        var step = new IndexStep(index, context, writer, before.Done, stopping);
-        await step.RunAsync(wanted);
+        var step = context.HasDifferences
+            ? await new IndexStep(index, context, writer, before.Done, stopping).RunAsync(wanted)
+            : await new FeedStep(index, context, writer, before.Done, stopping).RunAsync(wanted);
 
         // Where no entry differs, done moves only in memory. So queries write nothing.
         var row = writer.Row with { Done = step.UpTo };
@@ -164,7 +165,7 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         if (row.Done >= Timestamp.Later(_savedAt, writer.Row.Done).Add(SaveEvery))
         {
             _savedAt = row.Done;
-            await writer.CommitAsync(row, stopping);
+            await writer.CommitAsync(row, page: [], stopping);
         }
 
         return row.Done < wanted ? TimeSpan.Zero
@@ -189,14 +190,32 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
     /// <summary>Adds or widens some keys, and returns the pause after that.</summary>
     private async Task<TimeSpan> BuildAsync(EntryWriter writer, Timestamp done, CancellationToken stopping)
     {
-        await foreach (var keys in new IndexBuilder(index, context, writer, done, stopping).RunAsync(BuildBetweenSteps))
+        if (writer.Row.ChunkEnd is null && (writer.Row.Built is null || !context.HasDifferences))
         {
-            _passedKeys += keys;
-            _version = writer.Version;
-            Publish(writer.Row.At(writer.SeenAt));
+            await CountAsync(new PagedBuild(index, context, writer, done, stopping).RunAsync(BuildBetweenSteps));
+            return TimeSpan.Zero;
         }
 
-        return TimeSpan.Zero;
+        var build = new IndexBuild(index, context, writer, done, stopping);
+        try
+        {
+            await CountAsync(build.RunAsync());
+            return TimeSpan.Zero;
+        }
+        finally
+        {
+            _passedKeys -= build.UnrecordedKeys;
+        }
+
+        async Task CountAsync(IAsyncEnumerable<int> pages)
+        {
+            await foreach (var keys in pages)
+            {
+                _passedKeys += keys;
+                _version = writer.Version;
+                Publish(writer.Row.At(writer.SeenAt));
+            }
+        }
     }
 
     private void Publish(IndexProgress progress)

@@ -6,8 +6,8 @@ using GrainDb.Interfaces.Queries;
 namespace GrainDb.Engine.Queries;
 
 /// <summary>
-/// The row that each transaction of an indexer checks and writes. While <see cref="Doing"/> is zero, the entries are
-/// exactly those of the keys below <see cref="Built"/>, at the timestamp <see cref="Done"/>.
+/// The row that each transaction of an indexer checks. Without <see cref="Doing"/> and <see cref="ChunkEnd"/>, the
+/// entries are exactly those of the keys below <see cref="Built"/>, at the timestamp <see cref="Done"/>.
 /// </summary>
 /// <param name="Done">The end of the last step.</param>
 /// <param name="Doing">The end of a step that is committed in part; zero if none is.</param>
@@ -26,6 +26,9 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
         LenientBuilding = 7,
         LenientComplete = 8;
 
+    /// <summary>No state: the <see cref="ChunkEnd"/> follows behind its length, and then a state.</summary>
+    private const byte HasChunk = 9;
+
     private const int HeadBytes = 1 + (2 * sizeof(ulong));
 
     /// <summary>
@@ -39,6 +42,12 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
     /// when all keys are wide. While it is empty, nodes of 0.7.0 can read the row.
     /// </summary>
     public byte[]? StrictFrom { get; init; }
+
+    /// <summary>
+    /// The keys from <see cref="Built"/> up to this routing key may have some of their entries, so no step may run
+    /// before they have all. Empty for all further keys; null for none. Nodes of 0.7.0 cannot read such a row.
+    /// </summary>
+    public byte[]? ChunkEnd { get; init; }
 
     /// <inheritdoc cref="IndexProgress.LenientMarks"/>
     public int LenientMarks { get; init; }
@@ -59,6 +68,8 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
     /// <exception cref="InvalidDataException">A newer program wrote it.</exception>
     public static ProgressRow Decode(ReadOnlySpan<byte> value)
     {
+        if (value is [HasChunk, var high, var low, .. var rest] && (high << 8) + low is var end && end < rest.Length)
+            return Decode(rest[end..]) with { ChunkEnd = rest[..end].ToArray() };
         if (value is not [>= NarrowBuilding and <= LenientComplete and var state, ..] || value.Length < LengthOf(state))
             throw new InvalidDataException("the progress of an index has an unknown format");
         var key = value[LengthOf(state)..].ToArray();
@@ -92,8 +103,13 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
         BinaryPrimitives.WriteUInt64BigEndian(head.AsSpan(9), Doing.Value);
         if (head.Length > HeadBytes)
             BinaryPrimitives.WriteUInt16BigEndian(head.AsSpan(HeadBytes), (ushort)LenientMarks);
-        return [.. head, .. NextKey ?? []];
+        byte[] chunk = ChunkEnd is { Length: var end } ? [HasChunk, (byte)(end >> 8), (byte)end, .. ChunkEnd] : [];
+        return [.. chunk, .. head, .. NextKey ?? []];
     }
+
+    /// <summary>Whether a routing key lies before an end, which is null for none.</summary>
+    public static bool IsBelow(ReadOnlySpan<byte> routingKey, byte[]? end) =>
+        end is null || routingKey.SequenceCompareTo(end) < 0;
 
     public bool HasBuilt(ReadOnlySpan<byte> routingKey) => IsBelow(routingKey, Built);
 
@@ -105,11 +121,15 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
         return IsBelow(routingKey, StrictFrom) ? EntrySet.Lenient : EntrySet.Wide;
     }
 
+    /// <summary>The row while a build writes the entries of the keys up to a routing key; null for all.</summary>
+    public ProgressRow Writing(byte[]? routingKey) =>
+        ChunkGoesBeyond(routingKey) ? this : this with { ChunkEnd = routingKey ?? [] };
+
     /// <summary>The row when <see cref="NextKey"/> has come to a routing key; null for the end.</summary>
     public ProgressRow Reaching(byte[]? routingKey)
     {
         if (Built is not null)
-            return this with { Built = routingKey };
+            return this with { Built = routingKey, ChunkEnd = ChunkGoesBeyond(routingKey) ? ChunkEnd : null };
         return NarrowFrom is not null ? this with { NarrowFrom = routingKey } : this with { StrictFrom = routingKey };
     }
 
@@ -129,6 +149,6 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
     /// <summary>The bytes before the routing key.</summary>
     private static int LengthOf(byte state) => HeadBytes + (state < WideningToLenient ? 0 : sizeof(ushort));
 
-    private static bool IsBelow(ReadOnlySpan<byte> routingKey, byte[]? end) =>
-        end is null || routingKey.SequenceCompareTo(end) < 0;
+    private bool ChunkGoesBeyond(byte[]? routingKey) =>
+        routingKey is not null && ChunkEnd is not null && (ChunkEnd is [] || IsBelow(routingKey, ChunkEnd));
 }

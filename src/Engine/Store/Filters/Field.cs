@@ -48,6 +48,8 @@ internal sealed class Field(
     public static bool Fits(MemberType type, Reading reading) =>
         reading == (type == MemberType.Time ? Reading.Time : Reading.Value);
 
+    public Field WithType(MemberType other) => new(path, reading, fallback, fallbacks, other);
+
     /// <summary>The same field, as lenient as another one.</summary>
     public Field WithTypeOf(Field other) =>
         new(other.Path.HasGuidKeys ? path.WithGuidKeys ?? path : path, reading, fallback, fallbacks, other.Type);
@@ -60,6 +62,16 @@ internal sealed class Field(
             return readings;
         var other = new Field(caseless, reading, fallback, fallbacks);
         return [.. readings, other, .. other.ConvertingFields(document)];
+    }
+
+    /// <summary>Returns a bit for each type that converts a value.</summary>
+    public int ConvertingTypes(Finding found)
+    {
+        var json = StoredValueOf(found);
+        var types = 0;
+        foreach (var each in Spellings.MayConvert(json) ? Spellings.Types : [])
+            types |= Fits(each, reading) && !Spellings.Convert(json, each).IsEmpty ? 1 << (int)each : 0;
+        return types;
     }
 
     /// <summary>Whether both read the same of every document that has the value.</summary>
@@ -152,21 +164,7 @@ internal sealed class Field(
     }
 
     private Field[] WithEach(int types) =>
-        [
-            .. Spellings
-                .Types.Where(each => (types & (1 << (int)each)) != 0)
-                .Select(each => new Field(path, reading, fallback, fallbacks, each)),
-        ];
-
-    /// <summary>Returns a bit for each type.</summary>
-    private int ConvertingTypes(Finding found)
-    {
-        var json = StoredValueOf(found);
-        var types = 0;
-        foreach (var each in json is [(byte)'"', ..] ? Spellings.Types : [])
-            types |= Fits(each, reading) && !Spellings.Convert(json, each).IsEmpty ? 1 << (int)each : 0;
-        return types;
-    }
+        [.. Spellings.Types.Where(each => (types & (1 << (int)each)) != 0).Select(WithType)];
 
     private void WriteRead(Utf8JsonWriter json)
     {

@@ -100,6 +100,38 @@ internal sealed class FieldPath
     public Finding FindIn(Document document, ReadOnlySpan<byte> element) =>
         Walk(document, element, _star!.Value, Length);
 
+    /// <summary>
+    /// Finds what <see cref="Find"/> or <see cref="FindIn"/> finds in every dialect, or returns false if they might
+    /// differ. Call it on the typed path that ignores case, with valid JSON that has no references.
+    /// </summary>
+    public bool TryFindCommon(ReadOnlySpan<byte> json, bool isBehindStar, out Finding found)
+    {
+        found = default;
+        var end = isBehindStar ? Length : _star ?? Length;
+        for (var at = isBehindStar ? _star!.Value : 0; at < end; at++)
+        {
+            var owner = json;
+            var step = _steps[at];
+            if (step.Name is null && owner is [(byte)'{', ..])
+                return false; // it can be a serializer's wrapper of a list
+            json = Take(step, owner);
+            if (json.IsEmpty)
+            {
+                found = Missing(step, owner, at);
+                return true;
+            }
+
+            if (
+                (step is { IgnoresCase: true, Name: not null } && !step.IsSpelledBefore(json, owner))
+                || IsUnset(at, json)
+            )
+                return false;
+        }
+
+        found = new(json, Length);
+        return true;
+    }
+
     /// <summary>A serializer that stores the type or the identity of a list puts an object around it.</summary>
     public ReadOnlySpan<byte> ListOf(ReadOnlySpan<byte> json) =>
         Dialect != Dialect.Of040 && JsonWalk.Member(json, "$values"u8) is [(byte)'[', ..] values ? values : json;
@@ -127,13 +159,16 @@ internal sealed class FieldPath
             else
                 document.Remember(step, owner, json = Take(step, owner));
             if (json.IsEmpty)
-                return new([], owner.StartsWith(step.Name is null ? (byte)'[' : (byte)'{') ? at : Length);
+                return Missing(step, owner, at);
             if (IsUnset(at, json))
                 return new([], at);
         }
 
         return new(follows ? document.Resolve(json) : json, Length);
     }
+
+    private Finding Missing(Step step, ReadOnlySpan<byte> owner, int at) =>
+        new([], owner.StartsWith(step.Name is null ? (byte)'[' : (byte)'{') ? at : Length);
 
     private ReadOnlySpan<byte> Take(Step step, ReadOnlySpan<byte> owner) =>
         step.Name is null ? JsonWalk.Element(ListOf(owner), step.Written.Position)
@@ -150,6 +185,17 @@ internal sealed class FieldPath
             written.Name is null ? null
             : ignoresCase ? Letters.Fold(Encoding.UTF8.GetBytes(written.Name))
             : Encoding.UTF8.GetBytes(written.Name);
+
+        private byte[] Quoted => field ??= Encoding.UTF8.GetBytes($"\"{Written.Name}\"");
+
+        /// <summary>Whether the member with this value has the step's name letter for letter.</summary>
+        public bool IsSpelledBefore(ReadOnlySpan<byte> value, ReadOnlySpan<byte> owner)
+        {
+            _ = owner.Overlaps(value, out var end);
+            while (owner[end - 1] != '"')
+                end--;
+            return owner[..end].EndsWith(Quoted);
+        }
 
         public bool IsSameAs(Step other) =>
             (Name is null, Written.Position, IgnoresCase)

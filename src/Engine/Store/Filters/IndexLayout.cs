@@ -38,6 +38,9 @@ internal sealed class IndexLayout(IndexDefinition definition)
     /// <summary>Each way in which a query can read the fields. The first is that of 0.4.0.</summary>
     public EntryFields[] Variants => field ??= [.. Dialects.SelectMany(VariantsIn)];
 
+    /// <summary>The fields in all variants at once; null if their paths rule that out.</summary>
+    public CommonField[]? CommonFields => field ??= CommonField.AllOf(Variants);
+
     /// <summary>Without those that always agree with another.</summary>
     private EntryFields[] Further =>
         field ??= [

@@ -53,6 +53,15 @@ internal static class Spellings
     public static ReadOnlySpan<byte> Normalize(ReadOnlySpan<byte> json, MemberType type) =>
         type != MemberType.None && Convert(json, type) is { IsEmpty: false } converted ? converted : json;
 
+    /// <summary>False if no type converts a value. Its first letter tells that of most texts.</summary>
+    public static bool MayConvert(ReadOnlySpan<byte> json) =>
+        json is [(byte)'"', var first, ..]
+        && (
+            !char.IsAsciiLetter((char)first)
+            || (char)first is 'N' or 'I' or 't' or 'T' or 'f' or 'F'
+            || (json.Length > GuidDigits && char.IsAsciiHexDigit((char)first))
+        );
+
     /// <summary>Returns the usual spelling, or nothing if the value has that already or is not of this type.</summary>
     public static ReadOnlySpan<byte> Convert(ReadOnlySpan<byte> json, MemberType type)
     {

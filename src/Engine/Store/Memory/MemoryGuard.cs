@@ -65,7 +65,7 @@ internal sealed class MemoryGuard(string node, long budgetBytes)
     }
 
     /// <summary>The bytes of all parts.</summary>
-    public long UsedBytes => StateBytes + BytesOf(MemoryPart.Loading);
+    public long UsedBytes => StateBytes + BytesOf(MemoryPart.Indexes) + BytesOf(MemoryPart.Loading);
 
     /// <summary>
     /// Set by the host while the process has little memory left, whatever the sums say. The node is then full.

@@ -12,6 +12,9 @@ internal enum MemoryPart
     /// <summary>Hints for replicas on other nodes.</summary>
     Hints,
 
+    /// <summary>Entries that indexers sort before they write them.</summary>
+    Indexes,
+
     /// <summary>Reserved for replicas that are being loaded.</summary>
     Loading,
 }

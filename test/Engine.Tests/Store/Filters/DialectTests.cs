@@ -128,5 +128,20 @@ public sealed class DialectTests
         );
     }
 
+    [Theory]
+    [InlineData("0000", "")]
+    [InlineData("00027A7A", "7A7A")]
+    public void The_row_of_a_chunk_keeps_its_end_until_the_build_has_reached_it(string stored, string end)
+    {
+        var bytes = Convert.FromHexString($"09{stored}07{new string('1', 32)}000161");
+
+        var row = ProgressRow.Decode(bytes);
+
+        Assert.Equal(bytes, row.Encode());
+        Assert.Equal(end, Convert.ToHexString(row.Writing([(byte)'b']).Reaching([(byte)'b']).ChunkEnd!));
+        Assert.Equal(end is "", row.Reaching("zz"u8.ToArray()).ChunkEnd is not null);
+        Assert.Null(row.Reaching(null).ChunkEnd);
+    }
+
     private static byte[] Bytes(string json) => Encoding.UTF8.GetBytes(json.Replace('\'', '"'));
 }

@@ -9,10 +9,10 @@ using GrainDb.Interfaces.Queries;
 namespace GrainDb.Engine.Queries;
 
 /// <summary>
-/// Gives further keys their entries at the timestamp <c>done</c>, between two steps of an indexer. Each transaction
-/// ends at a key, and records it.
+/// Widens an index at the timestamp <c>done</c>, between two steps of an indexer. Queries use the index meanwhile, so
+/// each transaction ends at a key, and records it. Beside nodes of 0.7.0 it stands in for <see cref="IndexBuild"/>.
 /// </summary>
-internal sealed class IndexBuilder(
+internal sealed class PagedBuild(
     CatalogIndex index,
     IndexContext context,
     EntryWriter writer,
@@ -21,6 +21,7 @@ internal sealed class IndexBuilder(
 )
 {
     private readonly ProgressRow _row = writer.Row with { Done = done };
+    private readonly EntryDifference _difference = new(index.Layout);
 
     private ValueFilter AllValues =>
         new(index.Definition.Suffix, Where: null, CountOnly: false, QueryLimits.MaxExaminedKeys);
@@ -37,11 +38,11 @@ internal sealed class IndexBuilder(
         var filter = AllValues with
         {
             CountOnly = true,
-            Entries = new(index.Definition.Fields, context.Batch) { OnlyLenient = widens },
+            Entries = new(index.Definition.Fields, context.Sizes.Transaction) { OnlyLenient = widens },
             IsLenient = widens || _row.StrictFrom is null,
 
             // Queries use the index meanwhile, and wait for the step after this page. Most keys need no new entry.
-            MaxKeys = widens ? context.Batch : QueryLimits.MaxExaminedKeys,
+            MaxKeys = widens ? context.Sizes.Transaction : QueryLimits.MaxExaminedKeys,
         };
         for (var next = ScanAsync(_row.NextKey, filter); next is not null; )
         {
@@ -49,8 +50,9 @@ internal sealed class IndexBuilder(
             var goesOn = !widens && page.ResumeKey is not null && context.LagOf(_row.At(done)) < lag;
             next = goesOn ? ScanAsync(page.ResumeKey, filter) : null;
             next?.Abandon(); // if the commit fails
-            writer.Add((page.Digest ?? []).SelectMany(ComputedEntries.Unpack));
-            await writer.CommitAsync(_row.Reaching(page.ResumeKey), stopping);
+            foreach (var entry in (page.Digest ?? []).SelectMany(ComputedEntries.Unpack))
+                _difference.Entries.Add(entry.Span, [], isPut: true);
+            await CommitAsync(page.ResumeKey);
             yield return page.Figures.Examined;
         }
     }
@@ -65,35 +67,38 @@ internal sealed class IndexBuilder(
         var items = page.Items;
         for (var next = 0; next < items.Count; )
         {
-            if (writer.IsFull)
-                await writer.CommitAsync(_row.Reaching(map.RoutingKeyOf(items[next].Key).ToArray()), stopping);
+            if (writer.FillsTransaction(_difference.Entries))
+                await CommitAsync(map.RoutingKeyOf(items[next].Key).ToArray());
             next = await context.Nodes.Scheduler.Lane.RunAsync(() => AddEntries(next));
         }
 
-        await writer.CommitAsync(_row.Reaching(page.ResumeKey), stopping);
+        await CommitAsync(page.ResumeKey);
         yield return page.Figures.Examined;
 
         // Returns the first row that it has left for the next transaction.
         int AddEntries(int next)
         {
-            for (; next < items.Count && !writer.IsFull; next++)
+            for (; next < items.Count && !writer.FillsTransaction(_difference.Entries); next++)
             {
                 var item = items[next];
-                writer.Replace(
-                    widens ? index.Layout.EntriesOf(item.Key.Span, item.Value.Span, isWide: false) : [],
-                    index.Layout.EntriesOf(item.Key.Span, item.Value.Span, widens || _row.NarrowFrom is null)
-                );
+                var set = widens ? EntrySet.Wide : EntrySet.Narrow;
+                _difference.Add(item.Key.Span, item.ContentType, item.Value.Span, set, isPut: true);
+                if (widens)
+                    _difference.Add(item.Key.Span, item.ContentType, item.Value.Span, EntrySet.Narrow, isPut: false);
             }
 
             return next;
         }
     }
 
+    private Task CommitAsync(byte[]? nextKey) =>
+        writer.CommitAsync(_row.Reaching(nextKey), _difference.Entries.TakePage(), stopping);
+
     private async Task<ScanResult> ScanAsync(byte[]? from, ValueFilter filter)
     {
         var page = await context.Keys.ScanAsync(
             index.Keyspace,
-            IndexFeed.ScanOf(index, done, context.Batch, from),
+            IndexFeed.ScanOf(index, done, context.Sizes.Transaction, from),
             filter,
             ReadConsistency.Linearizable,
             IndexContext.CallTimeout,
