@@ -19,6 +19,9 @@ internal sealed class Comparison(Field compared, FieldTest[] tests, bool isOneEn
 
     public IReadOnlyList<FieldTest> Tests => tests;
 
+    /// <summary>The tests that every match passes.</summary>
+    public IReadOnlyList<FieldTest> NecessaryTests => isOneEnough ? [] : tests;
+
     public override IEnumerable<Comparison> Required => [this];
 
     public override IEnumerable<Field> Compared => Fields;

@@ -32,6 +32,12 @@ internal sealed class FieldTest(TestKind kind, byte[][] operands, Reading readin
 
     public int LongestKey => _keys.Max(key => (int?)key.Length) ?? 0;
 
+    /// <summary>The UTF-8 that each value which passes has in its text, as it is read; null if there is none.</summary>
+    public byte[]? ContainedText =>
+        (IsSearch || kind is TestKind.Eq or TestKind.StartsWith) && _keys[0][0] == SortKey.Text
+            ? JsonWalk.Text(operands[0]).ToArray()
+            : null;
+
     /// <summary>The operands as entries have them.</summary>
     public IEnumerable<byte[]> EntryKeys =>
         operands.Select(operand => SortKey.Of(operand, reading, QueryLimits.EntryFieldLength));

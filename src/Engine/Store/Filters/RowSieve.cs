@@ -11,11 +11,12 @@ namespace GrainDb.Engine.Filters;
 internal sealed class RowSieve
 {
     /// <summary>The caller can look at its time limit only between calls.</summary>
-    private const int MaxKeys = 25_000,
-        MaxWalkedBytes = 16 << 20;
+    private const int MaxKeys = 100_000,
+        MaxWalkedBytes = 64 << 20;
 
     private readonly ValueFilter _filter;
     private readonly Condition _where;
+    private readonly RequiredText _text;
     private readonly Digest? _digest;
     private readonly int _walks;
     private int _keys,
@@ -31,6 +32,7 @@ internal sealed class RowSieve
             new QueryParser(isStored: true).ReadCondition(filter.Where),
             Digest.Of(filter)
         );
+        _text = RequiredText.Of(_where);
         _walks = 1 + _where.Fields.Length + (_digest?.Walks ?? 0);
     }
 
@@ -81,7 +83,7 @@ internal sealed class RowSieve
         var isLenient = _filter.IsLenient;
         value = isLenient ? JsonEncoding.ToUtf8(value) : value;
         var isJson = (isLenient || StoredJson.IsMediaType(contentType)) && LooksLikeJson(value);
-        var matches = isJson && _where.Holds(value);
+        var matches = isJson && _text.MayBeIn(value) && _where.Holds(value);
 
         // A match that an order has no use for still counts towards its limit, but is not worth a validation.
         var isKept = matches && _digest?.Consider(key, value) != false;
