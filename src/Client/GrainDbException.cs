@@ -54,12 +54,12 @@ public sealed class GrainDbException : Exception
     internal Failure Failure { get; }
 
     /// <summary>
-    /// Notes <see cref="Stored"/>. If only the last batch had no effect, returns the exception to throw instead.
+    /// Notes <see cref="Stored"/>. If only the last request had no effect, returns the exception to throw instead.
     /// </summary>
-    internal GrainDbException? AfterStored(long rows)
+    internal GrainDbException? AfterStored(long rows, bool mayHaveStoredMore)
     {
         Stored = rows;
-        return rows > 0 && Outcome == Outcome.NotApplied
+        return (rows > 0 || mayHaveStoredMore) && Outcome == Outcome.NotApplied
             ? new(Failure with { Outcome = Outcome.Unknown }, this) { Stored = rows }
             : null;
     }

@@ -35,7 +35,7 @@ public sealed partial class Keyspace<T>
     /// Stores any number of rows in batches, up to three of which are under way at a time. The last row of a key wins.
     /// <b>The whole is not atomic.</b>
     /// </summary>
-    /// <param name="rows">Keys with their values. A batch has at most 1 000 of them, or 1 MiB.</param>
+    /// <param name="rows">Keys with their values, in any order.</param>
     /// <param name="ttl">Each key disappears this long after its write; null for never.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The number of rows, with those that a later row of the same key has replaced.</returns>
@@ -51,24 +51,11 @@ public sealed partial class Keyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(rows);
-        return await BulkWrite<Key, Blob>.StoreAllAsync(
-            rows.Select(row =>
-            {
-                // The source may use its buffers again for the next row.
-                var (key, blob) = (row.Key.Copy(), Format.Write(row.Key, row.Value));
-                return (key, blob, key.Bytes.Length + blob.Bytes.Length);
-            }),
-            Rules.Length,
-            batch =>
-            {
-                var request = new TransactionRequest();
-                foreach (var (key, blob) in batch)
-                    request.PutBytes(this, key, blob, ttl);
-                return request.SendAsync(Backend, cancellationToken);
-            },
-            (failure, stored) => (failure as GrainDbException)?.AfterStored(stored),
-            cancellationToken
-        );
+        IBatchStore store =
+            Rules.Length > 0 || LeaseId is not null || ttl == Ttl.Keep
+                ? new TransactionBatches<T>(this, cancellationToken)
+                : new FrameBatches(Backend, Name, View.Session, cancellationToken);
+        return await new BulkWrite(store).StoreAllAsync(rows, Format.Write, ttl, cancellationToken);
     }
 
     /// <inheritdoc cref="PutManyAsync(IAsyncEnumerable{ValueTuple{Key, T}}, TimeSpan?, CancellationToken)"/>

@@ -56,7 +56,12 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
     public TransactRequest Sign(TransactRequest request) =>
         request with
         {
-            Writes = [.. request.Writes.Select(each => each with { Write = Sign(each.Write) })],
+            Writes = request.Writes is PackedWrites packed
+                ? packed with
+                {
+                    Writer = _id,
+                }
+                : request.Writes.Select(each => each with { Write = Sign(each.Write) }).ToArray(),
             Owner = key.Id,
         };
 
@@ -112,6 +117,12 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
         // A key or a prefix: the route has no other intervals.
         for (var i = 0; i < request.Reads.Count; i++)
             RequireStep("reads", i, request.Reads[i].Keyspace, request.Reads[i].Start.Span, write: false);
+        if (request.Writes is PackedWrites packed)
+        {
+            Require(packed);
+            return;
+        }
+
         for (var i = 0; i < request.Writes.Count; i++)
             RequireStep("writes", i, request.Writes[i].Keyspace, request.Writes[i].Write.Key.Span, write: true);
     }
@@ -161,6 +172,20 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
             "The request reaches outside the keyspaces and prefixes of its API key. "
                 + "A scan or a feed must stay within one prefix."
         );
+
+    private void Require(PackedWrites rows)
+    {
+        for (var i = 0; i < rows.Count; i++)
+        {
+            if (!Covers(rows.Keyspace, rows.KeyAt(i).Span))
+                throw BadInput.Of(
+                    ErrorCode.Forbidden,
+                    $"Row {i} is outside the keyspaces and prefixes of the API key."
+                );
+        }
+
+        Require(rows.Keyspace, rows.KeyAt(0).Span, write: true);
+    }
 
     /// <summary>The refusal begins with the step's place in the body, by which clients find its key.</summary>
     private void RequireStep(string list, int index, string keyspace, ReadOnlySpan<byte> prefix, bool write)

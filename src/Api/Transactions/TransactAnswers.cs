@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using GrainDb.Api.Keys;
@@ -10,12 +11,13 @@ namespace GrainDb.Api.Transactions;
 
 /// <summary>
 /// Writes the answer of a one-request transaction: one result per read in order, then, if it committed, one per write.
+/// The rows of a frame have no results, because those would all be the same.
 /// </summary>
 internal static class TransactAnswers
 {
     public static async Task WriteAsync(
         HttpContext context,
-        TransactBody body,
+        TransactBody? body,
         TransactRequest asked,
         TransactResult result,
         bool exact
@@ -27,6 +29,8 @@ internal static class TransactAnswers
         writer.Json.WriteBoolean("committed"u8, result.Committed);
         if (result.Committed)
             writer.Json.WriteString("commitTimestamp"u8, result.CommitTimestamp.ToString());
+        else if (body is null)
+            await WriteExistingRowsAsync(writer, (PackedWrites)asked.Writes, result.FailedChecks);
         else
             WriteFailedChecks(writer.Json, body, result.FailedChecks);
         if (result.IsFinal)
@@ -35,7 +39,7 @@ internal static class TransactAnswers
         writer.Json.WriteStartArray("results"u8);
         foreach (var read in result.Reads)
             await WriteReadAsync(writer, read, exact);
-        for (var i = 0; result.Committed && i < asked.Writes.Count; i++)
+        for (var i = 0; result.Committed && body is not null && i < asked.Writes.Count; i++)
         {
             writer.Json.WriteStartObject();
             writer.Json.WriteString("version"u8, result.CommitTimestamp.ToString());
@@ -50,6 +54,27 @@ internal static class TransactAnswers
         writer.Json.WriteEndArray();
         writer.Json.WriteEndObject();
         await writer.FlushAsync();
+    }
+
+    private static async ValueTask WriteExistingRowsAsync(
+        PacedJsonWriter writer,
+        PackedWrites rows,
+        IReadOnlyList<int> existing
+    )
+    {
+        writer.Json.WriteStartArray("failedChecks"u8);
+        foreach (var index in existing)
+        {
+            writer.Json.WriteStartObject();
+            writer.Json.WriteNumber("index"u8, index);
+            writer.Json.WriteString("keyspace"u8, rows.Keyspace);
+            writer.Json.WriteString("key64"u8, Base64Url.EncodeToString(rows.KeyAt(index).Span));
+            writer.Json.WriteBoolean("exists"u8, value: false);
+            writer.Json.WriteEndObject();
+            await writer.PaceAsync();
+        }
+
+        writer.Json.WriteEndArray();
     }
 
     private static void WriteFailedChecks(Utf8JsonWriter writer, TransactBody body, IReadOnlyList<int> failed)

@@ -17,9 +17,21 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
         var request = TransactionRequest.Read(context, refuseIdempotency: null, ExactValues.Parameter);
         var exact = ExactValues.AreAsked(context, request.Query);
         var key = IdempotencyKey.Read(context);
-        var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
-        var body = JsonBody.Parse(bytes, TransactionJson.Default.TransactBody);
-        var asked = _binder.Bind(body, Stamp(key, bytes)) with { RepeatsExactly = true };
+        TransactBody? body = null;
+        TransactRequest asked;
+        if (WriteFrames.IsMediaType(context.Request.ContentType))
+        {
+            var frame = await BodyReader.ReadAsync(context, options.MaxRequestBytes, ErrorCode.RequestTooLarge);
+            asked = new() { Writes = WriteFrames.Parse(frame, options.MaxValueBytes), Idempotency = Stamp(key, frame) };
+        }
+        else
+        {
+            var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
+            body = JsonBody.Parse(bytes, TransactionJson.Default.TransactBody);
+            asked = _binder.Bind(body, Stamp(key, bytes));
+        }
+
+        asked = asked with { RepeatsExactly = true };
         if (Caller.Of(context) is { } caller)
         {
             caller.Require(asked);
@@ -55,6 +67,7 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
         result.Reads.Count == asked.Reads.Count
         && (
             !result.Committed
+            || asked.Writes is PackedWrites
             || asked.Writes.All(write => write.IsPlain)
             || result.Increments.Count == asked.Writes.Count
         );

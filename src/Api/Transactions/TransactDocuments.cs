@@ -17,7 +17,9 @@ internal sealed record TransactResults(
         string? CommitTimestamp,
     [property: Description("If not committed: the checks that did not hold. Otherwise absent.")]
         IReadOnlyList<FailedCheck>? FailedChecks,
-    [property: Description("One result per read in order, then, if committed, one per write in order.")]
+    [property: Description(
+        "One result per read in order, then, if committed, one per write in order. Empty for a frame of writes."
+    )]
         IReadOnlyList<TransactResultRow> Results
 )
 {
@@ -28,7 +30,7 @@ internal sealed record TransactResults(
 /// <summary>A check that did not hold.</summary>
 [OmitsNulls]
 internal sealed record FailedCheck(
-    [property: Description("Its place among the checks, from 0.")] int Index,
+    [property: Description("Its place among the checks, or among the rows of a frame, from 0.")] int Index,
     string Keyspace,
     string? Key,
     string? Key64,

@@ -3,6 +3,7 @@ using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Telemetry;
+using GrainDb.Shared.Writes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -233,7 +234,12 @@ internal static class TransactionRoutes
             )
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithExactValues()
-            .WithJsonBody(typeof(TransactBody), required: true)
+            .WithBody(
+                "The transaction as JSON. For loading, its puts and deletions in one keyspace can be a binary frame "
+                    + "instead, which docs/formats/writes.md describes.",
+                ContentDoc.Json(typeof(TransactBody)),
+                new ContentDoc(WriteFrame.MediaType)
+            )
             .WithAnswer(
                 StatusCodes.Status200OK,
                 "The transaction is committed and durable, " + "or a check did not hold and nothing was written.",

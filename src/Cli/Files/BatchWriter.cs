@@ -1,6 +1,8 @@
+using System.Collections.Concurrent;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 using GrainDb.Client;
+using GrainDb.Client.Core.Bulk;
 
 namespace GrainDb.Cli.Files;
 
@@ -21,7 +23,7 @@ internal sealed class BatchWriter(
     bool isEventual,
     bool replaces,
     CancellationToken cancellationToken
-)
+) : IBatchStore
 {
     private const int ParallelEventualWrites = 32;
 
@@ -31,78 +33,110 @@ internal sealed class BatchWriter(
     private static readonly TimeSpan ExpiryTolerance = TimeSpan.FromMinutes(5);
 
     private readonly Keyspace<Blob> _strong = client.Keyspace(keyspace);
+
+    /// <summary>What each batch lacks of its rows, by their places.</summary>
+    private readonly ConcurrentDictionary<RowBatch, List<(long Line, DateTimeOffset? ExpiresAt)>> _sources = new();
+
     private long _unchanged;
+    private volatile bool _hasBegunEventual;
 
-    public bool IsEventual => isEventual;
+    /// <summary>An eventual batch has many requests under way by itself.</summary>
+    public bool IsInTurn => isEventual;
 
-    public bool Replaces => replaces;
+    public bool MayHaveStored => _hasBegunEventual || Frames.MayHaveStored;
 
     /// <summary>The rows that were not written, because their keys had them already.</summary>
     public long Unchanged => Interlocked.Read(ref _unchanged);
 
-    /// <exception cref="KeyTakenException">A strong keyspace then has no new row of this batch.</exception>
-    public Task WriteAsync(IReadOnlyDictionary<Key, NumberedRow> batch) =>
-        isEventual
-            ? Parallel.ForEachAsync(
-                batch.Values,
-                new ParallelOptions
-                {
-                    MaxDegreeOfParallelism = ParallelEventualWrites,
-                    CancellationToken = cancellationToken,
-                },
-                WriteEventualAsync
-            )
-            : TransactAsync([.. batch.Values]);
+    private FrameBatches Frames =>
+        field ??= new(client.Backend, keyspace, session: null, cancellationToken)
+        {
+            IfExisting = replaces ? null : FindStoredAsync,
+        };
 
-    /// <summary>The API takes only a time to live. So an expiry moves by the time that the request takes.</summary>
+    public void Limit(RowBatch batch)
+    {
+        if (!isEventual)
+            Frames.Limit(batch);
+        _sources.GetOrAdd(batch, _ => []).Clear();
+    }
+
+    public void Add(RowBatch batch, long line, Row row)
+    {
+        batch.Add(row.Key, row.Value!.Value, TimeToLive(row));
+        _sources[batch].Add((line, row.ExpiresAt));
+    }
+
+    /// <exception cref="KeyTakenException">The key of a row exists with something else.</exception>
+    public Task StoreAsync(RowBatch batch, bool isLast)
+    {
+        // The check of the file misses repeated keys if it gets no temporary file. The database sees only those of
+        // different batches.
+        if (!replaces && batch.FindRepeatedKey() is { } repeated)
+        {
+            var (line, row) = RowAt(batch, repeated.Later);
+            throw new KeyTakenException(line, row.Key, $"is also that of line {RowAt(batch, repeated.Earlier).Line}");
+        }
+
+        if (!isEventual)
+            return Frames.StoreAsync(batch, isLast);
+
+        // Eventual rows are written one by one.
+        _hasBegunEventual |= batch.Count > 1;
+        return Parallel.ForEachAsync(
+            batch.Sorted.Order().Select(place => RowAt(batch, place)),
+            new ParallelOptions
+            {
+                MaxDegreeOfParallelism = ParallelEventualWrites,
+                CancellationToken = cancellationToken,
+            },
+            WriteEventualAsync
+        );
+    }
+
+    /// <summary>The API takes only a time to live. So an expiry moves by the time until the commit.</summary>
     private static TimeSpan? TimeToLive(Row row) =>
         (row.ExpiresAt - DateTimeOffset.UtcNow) is var left && left < ShortestTimeToLive ? ShortestTimeToLive : left;
 
-    private async Task TransactAsync(List<NumberedRow> rows)
+    private NumberedRow RowAt(RowBatch batch, int place)
     {
-        while (rows.Count > 0)
-        {
-            var request = new TransactionRequest();
-            foreach (var (_, row) in rows)
-            {
-                if (!replaces)
-                    request.CheckExists(_strong, row.Key, exists: false);
-                request.Put(_strong, row.Key, row.Value!.Value, TimeToLive(row));
-            }
-
-            var result = await client.TransactAsync(request, cancellationToken);
-            if (result.IsCommitted)
-                return;
-            var stored = new HashSet<long>();
-            await FindStoredAsync([.. result.FailedChecks.Order().Select(check => rows[check])], stored);
-            rows.RemoveAll(row => stored.Contains(row.Line));
-        }
+        var (line, expiresAt) = _sources[batch][place];
+        return new(line, new(batch.KeyAt(place), batch.ValueAt(place), expiresAt));
     }
 
-    /// <summary>Adds the lines of the rows that their keys have. A key may also have gone since its check.</summary>
-    private async Task FindStoredAsync(NumberedRow[] rows, HashSet<long> stored)
+    /// <summary>Returns the rows that their keys have already. A key may also have gone since its check.</summary>
+    private async Task<IReadOnlySet<int>> FindStoredAsync(RowBatch batch, int[] places)
+    {
+        var stored = new HashSet<int>();
+        foreach (var chunk in places.Chunk(RowBatch.RowsOfTransaction))
+            await AddStoredAsync(batch, chunk, stored);
+        return stored;
+    }
+
+    private async Task AddStoredAsync(RowBatch batch, int[] places, HashSet<int> stored)
     {
         IReadOnlyList<Entry<Blob>?> entries;
         try
         {
-            entries = await _strong.GetManyAsync([.. rows.Select(each => each.Row.Key)], cancellationToken);
+            entries = await _strong.GetManyAsync(Array.ConvertAll(places, batch.KeyAt), cancellationToken);
         }
-        catch (GrainDbException refusal) when (refusal.Code == "txn_too_large" && rows.Length > 1)
+        catch (GrainDbException refusal) when (refusal.Code == "txn_too_large" && places.Length > 1)
         {
             // The keys have far larger values than the rows, so a smaller read will find the first that differs.
-            await FindStoredAsync(rows[..(rows.Length / 2)], stored);
-            await FindStoredAsync(rows[(rows.Length / 2)..], stored);
+            await AddStoredAsync(batch, places[..(places.Length / 2)], stored);
+            await AddStoredAsync(batch, places[(places.Length / 2)..], stored);
             return;
         }
 
-        foreach (var (row, entry) in rows.Zip(entries))
+        foreach (var (place, entry) in places.Zip(entries))
         {
             if (entry is null)
                 continue;
+            var row = RowAt(batch, place);
             if (entry.LeaseDigest is not null)
                 throw new KeyTakenException(row.Line, row.Row.Key, "exists, and belongs to a lease");
             CountAsStored(row, [entry.Value], entry.ExpiresAt);
-            stored.Add(row.Line);
+            stored.Add(place);
         }
     }
 

@@ -7,13 +7,13 @@ namespace GrainDb.Cli.Files;
 /// <summary>Stores rows in batches. After a failure a known part of the file is certainly stored.</summary>
 internal sealed class Importer(BatchWriter writer) : IDisposable
 {
-    public const int MaxBatchRows = RowBatch<Key, Row>.MaxRows;
+    /// <summary>The rows of a batch in a strong keyspace, while its keys lie in few ranges.</summary>
+    public const int MaxBatchRows = FrameBatches.RowsOfFrame;
 
     /// <summary>The first lines of the batches that are not known to be stored, the open one last.</summary>
     private readonly Queue<long> _firstLines = new();
     private long _forgottenLines;
     private long _lastLine = 1;
-    private RowBatch<Key, NumberedRow> _batch = new();
 
     /// <summary>Counts anew what the check of the file has counted, because rows can expire between the two.</summary>
     public RepeatedKeys? Repeated { get; init; }
@@ -33,11 +33,17 @@ internal sealed class Importer(BatchWriter writer) : IDisposable
     /// <summary>All rows before this line are stored.</summary>
     public long BatchLine => _firstLines.Skip((int)(Batches.StoredBatches - _forgottenLines)).FirstOrDefault(_lastLine);
 
-    /// <summary>Whether rows can be there although a batch was refused. Eventual rows are written one by one.</summary>
-    public bool MayHaveStored => Imported > 0 || (writer.IsEventual && _batch.Count > 1);
+    /// <summary>Whether rows can be there although a request was refused.</summary>
+    public bool MayHaveStored => Imported > 0 || writer.MayHaveStored;
 
-    /// <summary>An eventual batch has many requests under way by itself.</summary>
-    private BulkWrite<Key, NumberedRow> Batches => field ??= new(writer.WriteAsync, writer.IsEventual);
+    private BulkWrite Batches { get; } = new(writer);
+
+    /// <summary>The batch that takes the next row.</summary>
+    private RowBatch Open
+    {
+        get => field ??= Batches.NewBatch();
+        set;
+    }
 
     public static bool HasExpired(Row row) => row.ExpiresAt <= DateTimeOffset.UtcNow;
 
@@ -45,7 +51,7 @@ internal sealed class Importer(BatchWriter writer) : IDisposable
     public static bool Skips(Row row) => HasExpired(row) || row.LeaseDigest is not null;
 
     /// <summary>Whether the batch must be flushed before it takes this row.</summary>
-    public bool IsFullFor(Row row) => _batch.IsFullFor(BytesOf(row));
+    public bool IsFullFor(Row row) => Open.IsFullFor(row.Key, row.Value!.Value);
 
     public void Add(long line, Row row)
     {
@@ -62,32 +68,26 @@ internal sealed class Importer(BatchWriter writer) : IDisposable
             return;
         }
 
-        // The check of the file misses repeated keys if it gets no temporary file. The database sees only those of
-        // different batches.
-        if (!writer.Replaces && _batch.Rows.TryGetValue(row.Key, out var earlier))
-            throw new KeyTakenException(line, row.Key, $"is also that of line {earlier.Line}");
-        if (_batch.Count == 0)
+        if (Open.Count == 0)
             _firstLines.Enqueue(line);
-        _batch.Add(row.Key, new(line, row), BytesOf(row));
+        writer.Add(Open, line, row);
         Repeated?.Add(line, row.Key);
     }
 
     /// <summary>Begins to store the full batch.</summary>
     public async Task FlushAsync()
     {
-        await Batches.SendAsync(_batch);
-        _batch = new();
+        await Batches.SendAsync(Open);
+        Open = Batches.NewBatch();
         for (; _forgottenLines < Batches.StoredBatches; _forgottenLines++)
             _firstLines.Dequeue();
     }
 
     /// <summary>Stores the rest, and waits for all batches.</summary>
-    public Task CompleteAsync() => Batches.SendLastAsync(_batch);
+    public Task CompleteAsync() => Batches.SendLastAsync(Open);
 
-    /// <inheritdoc cref="BulkWrite{TKey, TRow}.SettleAsync"/>
+    /// <inheritdoc cref="BulkWrite.SettleAsync"/>
     public Task SettleAsync() => Batches.SettleAsync();
 
     public void Dispose() => Repeated?.Dispose();
-
-    private static int BytesOf(Row row) => row.Key.Bytes.Length + row.Value!.Value.Bytes.Length;
 }

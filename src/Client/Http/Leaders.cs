@@ -34,12 +34,7 @@ internal sealed class Leaders(Endpoints endpoints, LayoutReader reader, TimeProv
     /// <param name="role">For a scan, the result is the range in which it begins.</param>
     public KnownRange? Find(QualifiedKey key, bool needsRegions = false, KeyRole role = KeyRole.Single)
     {
-        if (!_layouts.TryGetValue(key.Keyspace, out var layout))
-        {
-            if (_layouts.Count >= MaxKeyspaces)
-                _layouts.Clear();
-            layout = _layouts.GetOrAdd(key.Keyspace, new Layout());
-        }
+        var layout = LayoutOf(key.Keyspace);
         var range = layout.Find(key.Key.Bytes.Span, role);
         // A read also shows whether an endpoint that failed is back, and which node answers at a new one.
         var isMiss =
@@ -49,6 +44,26 @@ internal sealed class Leaders(Endpoints endpoints, LayoutReader reader, TimeProv
         if (isMiss && layout.CountMiss(time, needsRegions))
             BeginRead(key.Keyspace, layout);
         return range;
+    }
+
+    /// <summary>
+    /// Reads a layout again if it is old, or has another number of ranges. The calls of a bulk write are too few to
+    /// count as misses, and too large to be passed on by a node that does not lead.
+    /// </summary>
+    public void Refresh(string keyspace, int ranges)
+    {
+        var layout = LayoutOf(keyspace);
+        if (layout.TryBeginRefresh(time, ranges))
+            BeginRead(keyspace, layout);
+    }
+
+    private Layout LayoutOf(string keyspace)
+    {
+        if (_layouts.TryGetValue(keyspace, out var layout))
+            return layout;
+        if (_layouts.Count >= MaxKeyspaces)
+            _layouts.Clear();
+        return _layouts.GetOrAdd(keyspace, new Layout());
     }
 
     private void BeginRead(string keyspace, Layout layout)
@@ -107,6 +122,18 @@ internal sealed class Leaders(Endpoints endpoints, LayoutReader reader, TimeProv
             {
                 var isDue = ++_misses >= MissesBeforeRead || (needsRegions && !_wasRead);
                 if (!isDue || (_wasRead && time.GetElapsedTime(ReadAt) < ShortestInterval))
+                    return false;
+                (_misses, _wasRead, ReadAt) = (0, true, time.GetTimestamp());
+                return true;
+            }
+        }
+
+        /// <returns>Whether to read the layout now.</returns>
+        public bool TryBeginRefresh(TimeProvider time, int ranges)
+        {
+            lock (_lock)
+            {
+                if (_wasRead && ranges == Ranges.Length && time.GetElapsedTime(ReadAt) < ShortestInterval)
                     return false;
                 (_misses, _wasRead, ReadAt) = (0, true, time.GetTimestamp());
                 return true;

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using GrainDb.Client.Core;
 using GrainDb.Client.Core.Transactions;
+using GrainDb.Client.Wire;
 using GrainDb.Shared.Admission;
 
 namespace GrainDb.Client.Http;
@@ -213,6 +214,16 @@ internal sealed class Transport : IDisposable
                 throw new GrainDbException(RetryRules.Conclude(reason, call, isUnknown));
             ClientInstruments.CountRetry(call.Operation, call.Keyspace, failure);
         }
+    }
+
+    /// <summary>Asks one endpoint for the present layout of a keyspace; null if no node has told it.</summary>
+    public async Task<LayoutDocument?> ReadLayoutAsync(string keyspace)
+    {
+        await WaitForAddressesAsync(Timeout, CancellationToken.None);
+        var layout = await _layouts.ReadAsync(Choose(), keyspace);
+        if (layout is { Ranges.Count: var ranges })
+            Leaders?.Refresh(keyspace, ranges);
+        return layout;
     }
 
     /// <summary>Sends a request once.</summary>

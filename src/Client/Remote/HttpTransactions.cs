@@ -1,21 +1,32 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Bulk;
 using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
+using GrainDb.Shared.Writes;
 
 namespace GrainDb.Client.Remote;
 
 /// <summary>Sends transactions in one request, and begins interactive ones.</summary>
 internal sealed class HttpTransactions(Transport transport) : ITransactionBackend
 {
+    private const string Path = "/v1/transact";
     private const string Json = "application/json";
+
+    /// <summary>After a node has refused a frame, so much time passes before the next one is tried.</summary>
+    private static readonly TimeSpan RestAfterRefusedFrame = TimeSpan.FromMinutes(1);
 
     private readonly TransactionHints _hints = new();
 
+    /// <summary>When a node last refused a frame; null if none has.</summary>
+    private volatile StrongBox<long>? _frameRefusedAt;
+
     public async Task<TransactionReply> TransactAsync(TransactionPlan plan, CancellationToken cancellationToken)
     {
-        const string Path = "/v1/transact";
         var body = TransactionBodies.Of(plan);
         var call =
             plan.Writes.Count > 0
@@ -40,6 +51,39 @@ internal sealed class HttpTransactions(Transport transport) : ITransactionBacken
         static long? SumOf(RowDocument row) =>
             row.Value.ValueKind == JsonValueKind.Number ? row.Value.GetInt64() : null;
     }
+
+    public async Task<int[]?> TryWriteFrameAsync(FramePlan plan, CancellationToken cancellationToken)
+    {
+        if (_frameRefusedAt is { } refused && transport.Time.GetElapsedTime(refused.Value) < RestAfterRefusedFrame)
+            return null;
+        if (plan.Encode() is not { } frame)
+            return null;
+        var call = Call.Write(HttpMethod.Post, Path, idempotencyKey: null, frame, WriteFrame.MediaType, plan.Session)
+            .Shareable(plan.FirstKey)
+            .Named("transact");
+        call.MayShare &= !plan.RequiresAbsence; // the keys that exist can make the answer too long for a bundle
+        var answer = await transport.SendAsync(call, cancellationToken);
+
+        // Nodes of 0.7.0 read no frames. But after an attempt without an answer, another node may store this one, and
+        // it could then replace a later row. The outcome is unknown in that case.
+        if (answer is { Status: HttpStatusCode.UnsupportedMediaType, Failure.Outcome: Outcome.NotApplied })
+        {
+            _frameRefusedAt = new(transport.Time.GetTimestamp());
+            return null;
+        }
+
+        var document = answer.Read(WireJson.Default.TransactDocument);
+        if (document.Committed)
+            return [];
+        RetryRules.RequireFinal(call, document.Final);
+        return [.. document.FailedChecks!.Select(check => check.Index)];
+    }
+
+    public async Task<RangeBounds?> TryReadBoundsAsync(string keyspace, CancellationToken cancellationToken) =>
+        await transport.ReadLayoutAsync(keyspace).WaitAsync(cancellationToken) is { Ranges: { } ranges } layout
+        && ranges.TrueForAll(range => Base64Url.IsValid(range.Start64))
+            ? new(layout.Hashed, ranges.ConvertAll(range => Base64Url.DecodeFromChars(range.Start64)))
+            : null;
 
     public async Task<IOpenTransaction> BeginAsync(
         TransactionOptions options,

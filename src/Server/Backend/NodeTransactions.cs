@@ -3,11 +3,13 @@ using GrainDb.Api.Keys;
 using GrainDb.Api.Transactions;
 using GrainDb.Client;
 using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Bulk;
 using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Wire;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
 using static GrainDb.Server.Backend.NodeRequests;
 using TransactionOptions = GrainDb.Client.TransactionOptions;
@@ -59,6 +61,46 @@ internal sealed class NodeTransactions(NodeAccess node) : ITransactionBackend
             return (isKnownDeletion ? result.Existed[place] : null, result.Increments.ElementAtOrDefault(place));
         }
     }
+
+    public async Task<int[]?> TryWriteFrameAsync(FramePlan plan, CancellationToken cancellationToken)
+    {
+        if (plan.Encode() is not { } frame)
+            return null;
+        var result = await node.CallAsync(
+            new("transact"),
+            left =>
+            {
+                CheckSession(plan.Session);
+                var request = new TransactRequest
+                {
+                    Writes = WriteFrames.Parse(frame, MaxValueBytes),
+                    Idempotency = DrawStamp(),
+                    RepeatsExactly = true,
+                };
+                return RepeatedTransaction.RunAsync(node, request, left, cancellationToken);
+            },
+            cancellationToken
+        );
+        NodeReplies.Advance(plan.Session, result.CommitTimestamp);
+        return [.. result.FailedChecks];
+    }
+
+    public Task<RangeBounds?> TryReadBoundsAsync(string keyspace, CancellationToken cancellationToken) =>
+        node.CallAsync(
+            new("describe", keyspace) { IsObserved = false },
+            async left =>
+            {
+                var directory = node.Get<IKeyspaceDirectory>();
+                var found = await directory.FindAsync(keyspace, left, cancellationToken);
+                return found is not null && directory.FindLayout(keyspace) is { } layout
+                    ? new RangeBounds(
+                        found.Partitioning == KeyspacePartitioning.Hash,
+                        [.. layout.Ranges.Select(range => range.Start)]
+                    )
+                    : null;
+            },
+            cancellationToken
+        );
 
     public async Task<IOpenTransaction> BeginAsync(
         TransactionOptions options,
@@ -203,16 +245,19 @@ internal sealed class NodeTransactions(NodeAccess node) : ITransactionBackend
 
     /// <summary>
     /// A key of the caller gets the hash that it would get over HTTP, so that either host recognizes a repetition.
-    /// A drawn key belongs to no other request, and is needed only until the time limit.
     /// </summary>
     private IdempotencyStamp StampOf(TransactionPlan plan)
     {
         if (plan.IdempotencyKey is not { } key)
-            return new(Guid.NewGuid().ToString("N"), RequestHash: 0, Answer: default) { Lifetime = 2 * node.Timeout };
+            return DrawStamp();
         var sent = new SentKey(IdempotencyKey.Check(key), Lifetime: TimeSpan.Zero, Scope: 0)
         {
             FollowsUnanswered = plan.IsRepetition,
         };
         return TransactApi.Stamp(sent, TransactionBodies.Of(plan).Span)!;
     }
+
+    /// <summary>A drawn key belongs to no other request, and is needed only until the time limit.</summary>
+    private IdempotencyStamp DrawStamp() =>
+        new(Guid.NewGuid().ToString("N"), RequestHash: 0, Answer: default) { Lifetime = 2 * node.Timeout };
 }

@@ -8,6 +8,7 @@ namespace GrainDb.Shared.Writes;
 /// u8  length, ASCII: the keyspace
 /// u8  count, each: u8 length, ASCII: the media types
 /// u32 count, each: a <see cref="FrameRow"/>. The keys ascend strictly
+/// u32 CRC-32 of all that
 /// </code>
 /// </summary>
 internal static class WriteFrame
@@ -18,6 +19,8 @@ internal static class WriteFrame
 
     /// <summary>The flag that the frame commits only if none of its keys exists.</summary>
     public const byte RequiresAbsence = 1;
+
+    public const int ChecksumBytes = sizeof(uint);
 
     public const int MaxRows = 10_000;
 

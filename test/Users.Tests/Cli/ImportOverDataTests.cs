@@ -39,19 +39,19 @@ public sealed class ImportOverDataTests(CliCluster fixture)
     {
         const int rows = Importer.MaxBatchRows + 3;
         var file = _user.Piping(
-            $"key,value\n{string.Concat(Enumerable.Range(0, rows).Select(i => $"go/{i:0000},x\n"))}"
+            $"key,value\n{string.Concat(Enumerable.Range(0, rows).Select(i => $"go/{i:00000},x\n"))}"
         );
-        var version = await _keys.PutAsync("go/0007", "x", cancellationToken: Token);
-        await _keys.PutAsync("go/1001", "changed", cancellationToken: Token);
+        var version = await _keys.PutAsync("go/00007", "x", cancellationToken: Token);
+        await _keys.PutAsync("go/10001", "changed", cancellationToken: Token);
 
-        var stopped = await file.FailsAsync(1, "Line 1003: The key 'go/1001'", "import");
-        await _keys.DeleteAsync("go/1001", Token);
+        var stopped = await file.FailsAsync(1, "Line 10003: The key 'go/10001'", "import");
+        await _keys.DeleteAsync("go/10001", Token);
         var repeated = await file.SucceedsAsync("import");
 
-        Assert.Contains("Stopped at line 1002, with 1000 rows stored", stopped.Errors, StringComparison.Ordinal);
-        Assert.Equal(["Imported 1003 rows. The keyspace had 1000 of them already."], repeated.Lines);
+        Assert.Contains("Stopped at line 10002, with 10000 rows stored", stopped.Errors, StringComparison.Ordinal);
+        Assert.Equal(["Imported 10003 rows. The keyspace had 10000 of them already."], repeated.Lines);
         Assert.Equal([$"{rows}"], (await _user.SucceedsAsync("count", "go/")).Lines);
-        Assert.Equal(version, (await _keys.GetAsync("go/0007", Token))!.Version);
+        Assert.Equal(version, (await _keys.GetAsync("go/00007", Token))!.Version);
     }
 
     [Theory, InlineData("default"), InlineData("carts")]
@@ -95,12 +95,13 @@ public sealed class ImportOverDataTests(CliCluster fixture)
     }
 
     [Fact]
-    public void Rows_of_one_key_stop_a_batch_if_the_check_of_the_file_has_missed_them()
+    public async Task Rows_of_one_key_stop_a_batch_if_the_check_of_the_file_has_missed_them()
     {
         using var importer = new Importer(new(fixture.Client, "default", isEventual: false, replaces: false, Token));
         importer.Add(2, new("a", "1", ExpiresAt: null));
+        importer.Add(3, new("a", "2", ExpiresAt: null));
 
-        var stop = Assert.Throws<KeyTakenException>(() => importer.Add(3, new("a", "2", ExpiresAt: null)));
+        var stop = await Assert.ThrowsAsync<KeyTakenException>(importer.CompleteAsync);
 
         Assert.Equal("Line 3: The key 'a' is also that of line 2.", stop.Message);
     }

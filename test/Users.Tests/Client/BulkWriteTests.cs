@@ -5,7 +5,7 @@ namespace GrainDb.Client.Tests;
 /// <summary>The test ends each batch itself, so every order of answers can be tried.</summary>
 public sealed class BulkWriteTests
 {
-    private const int Rows = RowBatch<int, int>.MaxRows;
+    private const int Rows = RowBatch.RowsOfTransaction;
 
     private readonly List<TaskCompletionSource> _sent = [];
 
@@ -32,10 +32,10 @@ public sealed class BulkWriteTests
         });
 
     [Fact]
-    public Task Batches_under_a_unique_rule_go_one_after_the_other() =>
+    public Task Batches_that_depend_on_each_other_go_one_after_the_other() =>
         Inline(() =>
         {
-            _ = Store(Enumerable.Range(0, 6 * Rows), rules: 1);
+            _ = Store(Enumerable.Range(0, 6 * Rows), isInTurn: true);
 
             Assert.Equal([2, 3], new[] { 0, 1 }.Select(Answer));
             return Task.CompletedTask;
@@ -80,16 +80,26 @@ public sealed class BulkWriteTests
         return _sent.Count;
     }
 
-    private Task<long> Store(IEnumerable<int> keys, int rules = 0) =>
-        BulkWrite<int, int>.StoreAllAsync(
-            keys.Select(key => (key, key, Bytes: 10)).ToAsyncEnumerable(),
-            rules,
-            _ =>
-            {
-                _sent.Add(new());
-                return _sent[^1].Task;
-            },
-            asPartial: (_, _) => null,
+    private Task<long> Store(IEnumerable<int> keys, bool isInTurn = false) =>
+        new BulkWrite(new ScriptedStore(_sent, isInTurn)).StoreAllAsync(
+            keys.Select(key => ((Key)$"{key}", key)).ToAsyncEnumerable(),
+            (_, _) => "value",
+            ttl: null,
             CancellationToken.None
         );
+
+    private sealed class ScriptedStore(List<TaskCompletionSource> sent, bool isInTurn) : IBatchStore
+    {
+        public bool IsInTurn => isInTurn;
+
+        public bool MayHaveStored => false;
+
+        public void Limit(RowBatch batch) => batch.RowLimit = Rows;
+
+        public Task StoreAsync(RowBatch batch, bool isLast)
+        {
+            sent.Add(new());
+            return sent[^1].Task;
+        }
+    }
 }

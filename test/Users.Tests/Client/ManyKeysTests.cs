@@ -84,11 +84,11 @@ public abstract class ManyKeysTests(ClusterFixture fixture)
     [Fact]
     public async Task A_source_that_fails_says_how_many_rows_are_stored()
     {
-        var rows = Rows("source/", 1500).Select(row => row.Item2 < 1200 ? row : throw new IOException("broken"));
+        var rows = Rows("source/", 15_000).Select(row => row.Item2 < 12_000 ? row : throw new IOException("broken"));
 
         var failure = await Assert.ThrowsAsync<IOException>(() => _numbers.PutManyAsync(rows, null, Ending));
 
-        Assert.Equal(1000L, failure.Data["Stored"]);
+        Assert.Equal(10_000L, failure.Data["Stored"]);
     }
 
     [LongFact]

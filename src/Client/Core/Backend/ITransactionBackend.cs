@@ -1,3 +1,4 @@
+using GrainDb.Client.Core.Bulk;
 using GrainDb.Client.Core.Transactions;
 
 namespace GrainDb.Client.Core.Backend;
@@ -7,6 +8,16 @@ internal interface ITransactionBackend
 {
     /// <summary>Runs a transaction in one request. Checks that fail are a result, and no exception.</summary>
     Task<TransactionReply> TransactAsync(TransactionPlan plan, CancellationToken cancellationToken);
+
+    /// <summary>Stores rows in one transaction, as a frame of writes.</summary>
+    /// <returns>
+    /// The indexes in the frame of the rows whose keys exist although they must not; none if it has committed. Null if
+    /// the rows cannot be sent as a frame, and certainly nothing is stored.
+    /// </returns>
+    Task<int[]?> TryWriteFrameAsync(FramePlan plan, CancellationToken cancellationToken);
+
+    /// <summary>Asks where the ranges of a keyspace begin; null if that cannot be found out now.</summary>
+    Task<RangeBounds?> TryReadBoundsAsync(string keyspace, CancellationToken cancellationToken);
 
     /// <summary>Begins an attempt of a delegate. It begins without its claim if that could not wait.</summary>
     /// <param name="options">Its isolation, its session, and whether it only reads.</param>

@@ -1,20 +1,18 @@
-using GrainDb.Client.Core.Unique;
-
 namespace GrainDb.Client.Core.Bulk;
 
 /// <summary>
 /// Stores rows in batches, several of which are under way at a time. Two batches that share a key never are, so the
 /// last row of a key wins. Its calls must not overlap.
 /// </summary>
-/// <param name="store">Writes one batch in a transaction.</param>
-/// <param name="isInTurn">Whether each batch must wait for the one before, because they depend on each other.</param>
-internal sealed class BulkWrite<TKey, TRow>(Func<IReadOnlyDictionary<TKey, TRow>, Task> store, bool isInTurn)
-    where TKey : notnull
+internal sealed class BulkWrite(IBatchStore store)
 {
     /// <summary>So many keep the caller, the leader and the followers busy at the same time.</summary>
     public const int MostUnderWay = 3;
 
-    private readonly Queue<(RowBatch<TKey, TRow> Batch, Task Storing)> _underWay = new();
+    private readonly Queue<(RowBatch Batch, Task Storing)> _underWay = new();
+
+    /// <summary>Stored batches, whose buffers the next ones use.</summary>
+    private readonly Stack<RowBatch> _spare = new();
 
     /// <summary>The batches, from the first, that are certainly stored. Later ones may be stored too.</summary>
     public long StoredBatches { get; private set; }
@@ -23,81 +21,74 @@ internal sealed class BulkWrite<TKey, TRow>(Func<IReadOnlyDictionary<TKey, TRow>
     public long Stored { get; private set; }
 
     /// <summary>The work of <c>PutManyAsync</c>: stores all rows, and returns their number.</summary>
-    /// <param name="rows">Each with the bytes of its key and value.</param>
-    /// <param name="rules">
-    /// How many unique rules add their checks to a batch, which must be smaller then. A batch may also take a value
-    /// that the one before gives up.
-    /// </param>
-    /// <param name="store">Writes one batch in a transaction.</param>
-    /// <param name="asPartial">
-    /// Returns the exception for a failure after so many rows were stored; null if it stays as it is.
-    /// </param>
+    /// <param name="rows">Each is copied before the next is asked for, so the source may use its buffers again.</param>
+    /// <param name="write">Returns the bytes of a value.</param>
+    /// <param name="ttl">Of each row.</param>
     /// <param name="cancellationToken">Ends the enumeration of the rows.</param>
-    public static async Task<long> StoreAllAsync(
-        IAsyncEnumerable<(TKey Key, TRow Row, int Bytes)> rows,
-        int rules,
-        Func<IReadOnlyDictionary<TKey, TRow>, Task> store,
-        Func<Exception, long, Exception?> asPartial,
+    public async Task<long> StoreAllAsync<T>(
+        IAsyncEnumerable<(Key Key, T Value)> rows,
+        Func<Key, T, Blob> write,
+        TimeSpan? ttl,
         CancellationToken cancellationToken
     )
     {
-        var write = new BulkWrite<TKey, TRow>(store, isInTurn: rules > 0);
-        var limit = rules == 0 ? RowBatch<TKey, TRow>.MaxRows : UniquePlan.KeysPerRequest(rules);
-        var batch = new RowBatch<TKey, TRow> { RowLimit = limit };
+        var batch = NewBatch();
         try
         {
-            await foreach (var (key, row, bytes) in rows.WithCancellation(cancellationToken))
+            await foreach (var (key, value) in rows.WithCancellation(cancellationToken))
             {
-                if (batch.IsFullFor(bytes))
+                var blob = write(key, value);
+                if (batch.IsFullFor(key, blob))
                 {
-                    await write.SendAsync(batch);
-                    batch = new() { RowLimit = limit };
+                    await SendAsync(batch);
+                    batch = NewBatch();
                 }
 
-                batch.Add(key, row, bytes);
+                batch.Add(key, blob, ttl);
             }
 
-            await write.SendLastAsync(batch);
-            return write.Stored;
+            await SendLastAsync(batch);
+            return Stored;
         }
         catch (Exception exception)
         {
-            await write.SettleAsync();
-            var partial = asPartial(exception, write.Stored);
-            (partial ?? exception).Data["Stored"] = write.Stored; // the name that PutManyAsync documents
+            await SettleAsync();
+            var partial = (exception as GrainDbException)?.AfterStored(Stored, store.MayHaveStored);
+            (partial ?? exception).Data["Stored"] = Stored; // the name that PutManyAsync documents
             if (partial is null)
                 throw;
             throw partial;
         }
     }
 
+    public RowBatch NewBatch()
+    {
+        var batch = _spare.TryPop(out var spare) ? spare : new();
+        batch.Clear();
+        store.Limit(batch);
+        return batch;
+    }
+
     /// <summary>
-    /// Begins to store a batch, which must not change any more. It throws if an earlier one has failed.
+    /// Begins to store a batch, which the caller must not use any more. It throws if an earlier one has failed.
     /// </summary>
-    public async Task SendAsync(RowBatch<TKey, TRow> batch)
+    public async Task SendAsync(RowBatch batch)
     {
         // A refusal of the first batch, such as for a missing keyspace, thus still means that nothing is stored.
-        if (isInTurn || StoredBatches == 0 || batch.IsOversized)
+        if (store.IsInTurn || StoredBatches == 0 || batch.IsOversized)
         {
-            await SendLastAsync(batch);
+            await SendAloneAsync(batch, isLast: false);
             return;
         }
 
+        _ = batch.Sorted; // before other threads read it
         while (_underWay.Count >= MostUnderWay || _underWay.Any(earlier => MustEndBefore(earlier, batch)))
             await EndOldestAsync();
-        _underWay.Enqueue((batch, StoreAsync(batch)));
+        _underWay.Enqueue((batch, StoreAsync(batch, isLast: false)));
     }
 
     /// <summary>Stores a batch after all earlier ones. So whoever sees the last row can rely on all others.</summary>
-    public async Task SendLastAsync(RowBatch<TKey, TRow> batch)
-    {
-        while (_underWay.Count > 0)
-            await EndOldestAsync();
-        if (batch.Count == 0)
-            return;
-        _underWay.Enqueue((batch, StoreAsync(batch)));
-        await EndOldestAsync();
-    }
+    public Task SendLastAsync(RowBatch batch) => SendAloneAsync(batch, isLast: true);
 
     /// <summary>
     /// Call it after any failure. It waits for the answers to the batches under way, so that <see cref="Stored"/> is as
@@ -113,18 +104,29 @@ internal sealed class BulkWrite<TKey, TRow>(Func<IReadOnlyDictionary<TKey, TRow>
     private static ConfigureAwaitOptions SuppressThrowing =>
         ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
 
-    private static bool MustEndBefore((RowBatch<TKey, TRow> Batch, Task Storing) earlier, RowBatch<TKey, TRow> next) =>
-        earlier.Storing is { IsFaulted: true } or { IsCanceled: true }
-        || next.Rows.Keys.Any(earlier.Batch.Rows.ContainsKey);
+    private static bool MustEndBefore((RowBatch Batch, Task Storing) earlier, RowBatch next) =>
+        earlier.Storing is { IsFaulted: true } or { IsCanceled: true } || next.SharesKeyWith(earlier.Batch);
 
-    /// <summary>A delegate that throws at once must fail its own batch, and not skip the earlier ones.</summary>
-    private async Task StoreAsync(RowBatch<TKey, TRow> batch) => await store(batch.Rows);
+    private async Task SendAloneAsync(RowBatch batch, bool isLast)
+    {
+        while (_underWay.Count > 0)
+            await EndOldestAsync();
+        if (batch.Count == 0)
+            return;
+        _underWay.Enqueue((batch, StoreAsync(batch, isLast)));
+        await EndOldestAsync();
+    }
+
+    /// <summary>A store that throws at once must fail its own batch, and not skip the earlier ones.</summary>
+    private async Task StoreAsync(RowBatch batch, bool isLast) => await store.StoreAsync(batch, isLast);
 
     /// <summary>A batch that has failed stays the oldest, so no later one is ever counted.</summary>
     private async Task EndOldestAsync()
     {
         await _underWay.Peek().Storing;
-        Stored += _underWay.Dequeue().Batch.Count;
+        var batch = _underWay.Dequeue().Batch;
+        Stored += batch.Count;
         StoredBatches++;
+        _spare.Push(batch);
     }
 }

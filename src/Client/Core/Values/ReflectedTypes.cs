@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Text.Json;
@@ -19,6 +20,9 @@ internal sealed class ReflectedTypes(bool isTrial) : IJsonTypeInfoResolver, Valu
 {
     private static readonly DefaultJsonTypeInfoResolver Default = new();
     private static readonly JsonSerializerOptions Trial = CreateOptions(isTrial: true);
+
+    /// <summary>The types of which a value has been read back, and whether no further one needs to be.</summary>
+    private static readonly ConcurrentDictionary<Type, bool> ArePlain = new();
 
     public static JsonSerializerOptions Options { get; } = CreateOptions(isTrial: false);
 
@@ -73,6 +77,9 @@ internal sealed class ReflectedTypes(bool isTrial) : IJsonTypeInfoResolver, Valu
 
     public void ReadBack(ReadOnlySpan<byte> json, Type type)
     {
+        var hasPassed = ArePlain.TryGetValue(type, out var isPlain);
+        if (isPlain && !PlainTypes.MayHaveExtremeTime(json))
+            return;
         try
         {
             _ = JsonSerializer.Deserialize(json, Trial.GetTypeInfo(type));
@@ -81,6 +88,9 @@ internal sealed class ReflectedTypes(bool isTrial) : IJsonTypeInfoResolver, Valu
         {
             throw new NotSupportedException($"It could not be read back. {exception.Message}", exception);
         }
+
+        if (!hasPassed)
+            ArePlain[type] = PlainTypes.Has(type);
     }
 
     private static JsonSerializerOptions CreateOptions(bool isTrial)
