@@ -147,7 +147,7 @@ internal sealed class ScanPage : IRowSink
     }
 
     /// <returns>False if the row belongs to the next page.</returns>
-    bool IRowSink.TryTake(in MvccRow row, bool isBorrowed)
+    bool IRowSink.TryTake(in MvccRow row, RowMemory memory)
     {
         if (IsFull)
             return false;
@@ -157,7 +157,7 @@ internal sealed class ScanPage : IRowSink
         if (Request.CountOnly)
             Counted++;
         else
-            Take(isBorrowed ? _copier.Copy(row) : row);
+            Take(_copier.Keep(row, memory));
         return true;
     }
 

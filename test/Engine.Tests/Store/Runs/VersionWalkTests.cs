@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
@@ -99,6 +100,54 @@ public sealed class VersionWalkTests
             for (walk.Seek([], Timestamp.Max); walk.IsValid; walk.NextKey())
                 count += readsValues ? walk.ReadValue().Length / 300 : 1;
             return count;
+        }
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(30, 30)]
+    public void An_answer_keeps_cached_blocks_only_while_it_uses_much_of_them(int liveOfEach, int leastCopied)
+    {
+        var replica = new DiskReplica(new(), sizes: RunSizes.Default);
+        var value = new string('v', 300);
+        var writes = Enumerable
+            .Range(0, 1500)
+            .Select(key =>
+                RangeRig.Put($"{key:D4}", value) with
+                {
+                    ExpiresAt = new(key % liveOfEach == 0 ? 90u : 20u),
+                }
+            );
+        replica.Write(10, [.. writes]);
+        replica.Replica.Flush();
+        var rows = new List<MvccRow>();
+
+        replica.Replica.Walk((all, _) => all.Scan(new([], null, new(30), 2000, 1 << 20), new RowList(rows)));
+
+        var arrays = rows.ConvertAll(row => MemoryMarshal.TryGetArray(row.Key, out var key) ? key.Array! : []);
+        var copied = arrays.Count(array => RunBlock.IsOld(array));
+        Assert.Equal(1500 / liveOfEach, rows.Count);
+        Assert.InRange(copied, leastCopied, 2 * leastCopied);
+        Assert.InRange(arrays.Distinct().Sum(array => array.Length), 0, (20 << 10) + (4 * 305 * rows.Count));
+    }
+
+    [Fact]
+    public void A_long_scan_that_is_repeated_fills_the_cache_and_a_count_never_does()
+    {
+        var replica = new DiskReplica(new(), sizes: RunSizes.Default);
+        replica.Storage.Cache.FixedCapacity = 1 << 30;
+        replica.Write(10, [.. Enumerable.Range(0, 1500).Select(key => RangeRig.Put($"{key:D4}", new('v', 300)))]);
+        replica.Replica.Flush();
+        var slice = new ScanSlice([], null, new(30), 2000, 1 << 20) { IsOfLongScan = true };
+
+        Assert.InRange(CacheAfter(sink: null) + CacheAfter(sink: null), 0, 30_000);
+        Assert.InRange(CacheAfter(new RowList([])), 0, 30_000);
+        Assert.InRange(CacheAfter(new RowList([])), 400_000, 600_000);
+
+        long CacheAfter(IRowSink? sink)
+        {
+            Assert.Equal(1500, replica.Replica.Walk((all, _) => all.Scan(slice, sink)).Rows);
+            return replica.Storage.Cache.Bytes;
         }
     }
 

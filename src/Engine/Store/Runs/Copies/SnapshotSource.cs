@@ -71,7 +71,7 @@ internal sealed class SnapshotSource : IDisposable
         var copier = default(RowCopier);
         using var cursor = new RunCursor(_directory!, new([file]), ReadMode.PastCache);
         for (cursor.SeekSection(section); cursor.IsValid && cursor.Section == section; cursor.Next())
-            rows.Add(copier.Copy(new(cursor.KeyMemory, cursor.Read())));
+            rows.Add(copier.Keep(new(cursor.KeyMemory, cursor.Read()), cursor.Memory));
         return CheckpointBlockWriter.Encode(rows, Timestamp.Zero);
     }
 }

@@ -50,6 +50,8 @@ internal sealed class BlockReader(RunDirectory directory, ReadMode mode) : IDisp
         return directory.ReadBlock(file, handle, ReadMode.PastCache)!.Value;
     }
 
+    public bool IsPooled(in RunBlock block) => block.Bytes == _plain;
+
     /// <summary>Completes the last block. Its front stays as it is.</summary>
     public void EnsureValues()
     {

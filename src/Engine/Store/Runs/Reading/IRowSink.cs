@@ -6,9 +6,9 @@ namespace GrainDb.Engine.Runs;
 internal interface IRowSink
 {
     /// <param name="row">The row.</param>
-    /// <param name="isBorrowed">Whether its memory is valid only during this call. See <see cref="RowCopier"/>.</param>
+    /// <param name="memory">Where it lies. A sink that keeps the row needs a <see cref="RowCopier"/>.</param>
     /// <returns>False to end the slice before this row.</returns>
-    bool TryTake(in MvccRow row, bool isBorrowed);
+    bool TryTake(in MvccRow row, RowMemory memory);
 }
 
 /// <summary>Adds all rows of a scan to a list.</summary>
@@ -16,9 +16,9 @@ internal sealed class RowList(List<MvccRow> rows) : IRowSink
 {
     private RowCopier _copier;
 
-    public bool TryTake(in MvccRow row, bool isBorrowed)
+    public bool TryTake(in MvccRow row, RowMemory memory)
     {
-        rows.Add(isBorrowed ? _copier.Copy(row) : row);
+        rows.Add(_copier.Keep(row, memory));
         return true;
     }
 }

@@ -1,23 +1,57 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using GrainDb.Engine.Mvcc;
 
 namespace GrainDb.Engine.Runs;
 
 /// <summary>
-/// Copies the rows that outlive their cursor's step. A pooled block is overwritten, and a cached one must not be kept
-/// in memory either, because answers are limited by their own bytes. The rows of one answer share a few arrays.
+/// Copies those rows of one answer that may not stay where they lie, into a few arrays that they share. A pooled block
+/// is overwritten. Any other block may be kept, but only while the answer uses about half of what it keeps, because
+/// answers are limited by their own bytes.
 /// </summary>
 internal struct RowCopier
 {
     private const int MaxChunkBytes = 32 << 10;
 
+    /// <summary>So many bytes of blocks may be kept for any answer, however small.</summary>
+    private const int SpareBlockBytes = 20 << 10;
+
     private Memory<byte> _rest;
     private int _copied;
+    private InlineArray8<byte[]?> _lastKeptBlocks; // the rows of several layers alternate
+    private int _keptBlocks;
+    private long _keptBlockBytes;
+    private long _rowBytes;
 
     /// <summary>Copies a row into an array of its own.</summary>
     public static MvccRow CopyAlone(in MvccRow row) => default(RowCopier).Copy(row);
 
-    public MvccRow Copy(in MvccRow row)
+    /// <summary>Returns the row or a copy, whose memory stays valid.</summary>
+    public MvccRow Keep(in MvccRow row, RowMemory memory)
+    {
+        _rowBytes += row.Key.Length + row.Version.Value.Length;
+        return memory == RowMemory.Table || (memory == RowMemory.Block && TryKeepBlockOf(row)) ? row : Copy(row);
+    }
+
+    private bool TryKeepBlockOf(in MvccRow row)
+    {
+        MemoryMarshal.TryGetArray(row.Key, out var key);
+        var block = key.Array!;
+        Span<byte[]?> last = _lastKeptBlocks;
+        foreach (var kept in last)
+        {
+            if (kept == block)
+                return true;
+        }
+
+        if (_keptBlockBytes + block.Length > SpareBlockBytes + (2 * _rowBytes))
+            return false;
+        last[_keptBlocks++ % last.Length] = block;
+        _keptBlockBytes += block.Length;
+        return true;
+    }
+
+    private MvccRow Copy(in MvccRow row)
     {
         var (key, value) = (row.Key, row.Version.Value);
         if (HasOwnArray(value))

@@ -31,7 +31,7 @@ internal sealed class RunCursor(
     /// </summary>
     public Action<KeyGap>? SkippedDamage { get; init; }
 
-    public override bool IsBorrowed => true;
+    public override RowMemory Memory => _reader.IsPooled(Versions.Block) ? RowMemory.PooledBuffer : RowMemory.Block;
 
     public override int Payload
     {

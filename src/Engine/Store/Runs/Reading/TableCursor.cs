@@ -20,7 +20,7 @@ internal sealed class TableCursor(MvccStore table, Lock? gate, int firstRows = 4
     private int _index;
     private bool _hasLast;
 
-    public override bool IsBorrowed => false;
+    public override RowMemory Memory => RowMemory.Table;
 
     public override int Payload => Key.Length + _rows![_index].Entry.ValueLength;
 

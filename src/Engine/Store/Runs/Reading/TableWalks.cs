@@ -110,7 +110,7 @@ internal sealed class TableWalks(MvccStore table, Lock? gate = null) : IVersionW
             );
         }
 
-        var refused = sink is null ? -1 : rows.FindIndex(row => !sink.TryTake(row, isBorrowed: false));
+        var refused = sink is null ? -1 : rows.FindIndex(row => !sink.TryTake(row, RowMemory.Table));
         if (refused < 0)
             return result;
         slice.Finder?.ForgetLastKeys();

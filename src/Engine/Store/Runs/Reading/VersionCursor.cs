@@ -40,8 +40,7 @@ internal abstract class VersionCursor : IDisposable
     /// <summary>The version without its value.</summary>
     public MvccVersion Head => new(Timestamp, IsTombstone, ExpiresAt, Value: default);
 
-    /// <summary>False if key and value lie in a table, whose memory stays valid and is in use anyway.</summary>
-    public abstract bool IsBorrowed { get; }
+    public abstract RowMemory Memory { get; }
 
     /// <summary>The bytes of key and value. It reads no value that lies apart.</summary>
     public abstract int Payload { get; }
@@ -64,7 +63,8 @@ internal abstract class VersionCursor : IDisposable
     public MvccVersion Read() => new(Timestamp, IsTombstone, ExpiresAt, ReadValue());
 
     /// <summary>The key and the version in memory that stays valid.</summary>
-    public MvccRow Copy() => IsBorrowed ? RowCopier.CopyAlone(new(KeyMemory, Read())) : new(KeyMemory, Read());
+    public MvccRow Copy() =>
+        Memory == RowMemory.Table ? new(KeyMemory, Read()) : RowCopier.CopyAlone(new(KeyMemory, Read()));
 
     /// <inheritdoc cref="MvccVersion.IsLiveAt"/>
     public bool IsLiveAt(Timestamp at) => !IsTombstone && (ExpiresAt.IsZero || ExpiresAt > at);

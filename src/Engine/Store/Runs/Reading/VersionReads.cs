@@ -81,7 +81,7 @@ internal static class VersionReads
             if (isAbove ? walk.Timestamp <= request.UpTo : !request.ChangesOnly && walk.IsLiveAt(floor))
             {
                 var row = new MvccRow(walk.KeyMemory, walk.Read());
-                into.Add(walk.IsBorrowed ? copier.Copy(row) : row);
+                into.Add(copier.Keep(row, walk.Memory));
                 bytes += row.Key.Length + row.Version.Value.Length;
             }
 

@@ -44,7 +44,7 @@ internal static class VersionScans
                 if (sink is not null)
                 {
                     var row = new MvccRow(walk.KeyMemory, slice.IsKeysOnly ? walk.Head : walk.Read());
-                    if (!sink.TryTake(row, walk.IsBorrowed))
+                    if (!sink.TryTake(row, walk.Memory))
                         return new(slice.ResumeKeyAt(walk.Key), rows, bytes, examined);
                     bytes += row.Version.Value.Length;
                 }

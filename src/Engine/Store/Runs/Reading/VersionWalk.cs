@@ -16,7 +16,7 @@ internal sealed class VersionWalk(VersionCursor[] layers) : VersionCursor
     private int _first = layers.Length;
     private bool _secondHasSameKey;
 
-    public override bool IsBorrowed => _order[_first].IsBorrowed;
+    public override RowMemory Memory => _order[_first].Memory;
 
     public override int Payload => _order[_first].Payload;
 
