@@ -11,6 +11,9 @@ namespace GrainDb.Engine.Ranges;
 /// <summary>The keys of a range that a feed follows.</summary>
 internal sealed class ChangeInterval
 {
+    /// <summary>Looking up a changed key costs about as much as passing so many versions of a table.</summary>
+    private const int VersionsPerLookup = 50;
+
     private readonly RangeChanges _request;
     private readonly ChangeSelection.KeyFilter? _filter;
 
@@ -52,6 +55,22 @@ internal sealed class ChangeInterval
         {
             WithExpiries = _request.WithExpiries,
             ExpiredKey = after == _request.After ? _request.ExpiredKey : default,
+        };
+
+    /// <summary>
+    /// An empty selection for the keys of a difference. It takes as many changes as are cheaper to look up than to find
+    /// by a walk, which passes the whole table.
+    /// </summary>
+    public ChangeSelection SelectForDifference(VersionStore store) =>
+        new(
+            _request.After,
+            _request.AtLeast,
+            Math.Max(_request.MaxChanges, int.CreateSaturating(store.Table.Versions / VersionsPerLookup)),
+            _request.MaxBytes,
+            _filter
+        )
+        {
+            WithExpiries = true,
         };
 
     /// <summary>Whether the feed wants expiries, and the interval may have some in a time interval.</summary>

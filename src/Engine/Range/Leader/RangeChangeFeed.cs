@@ -250,7 +250,7 @@ internal sealed class RangeChangeFeed
                     return watcher is null || _watchers.TryAdd(watcher) ? null : TooManyWatchers();
                 }
 
-                var selection = interval.Select(request.After, request.AtLeast);
+                var selection = interval.SelectForDifference(_replica.Store);
                 if (request.After == request.AtLeast || !interval.TryAddRecent(_replica.Store, selection))
                     return null;
                 if (selection.IsWhole && !interval.TryAddExpiries(_replica.Store, selection))
