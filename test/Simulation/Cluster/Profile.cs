@@ -145,6 +145,7 @@ internal sealed record Profile
                 Transaction = IndexBatch,
                 Batch = IndexBatch,
                 PageBytes = 32 * IndexBatch,
+                FileBytes = 24 * IndexBatch,
                 ChunkBytes = 128 * IndexBatch,
             },
             BulkWrites = BulkWrites,

@@ -14,6 +14,12 @@ internal sealed record IndexSizes
     /// <summary>The entries of one answer of a range. A range sorts so many within its processor's cache.</summary>
     public int PageBytes { get; init; } = 1 << 20;
 
+    /// <summary>
+    /// The entries of a build that become one file of a run. A smaller chunk is written in batches. A merge keeps a
+    /// file of this size, and two of them fit into the write queue of a range.
+    /// </summary>
+    public int FileBytes { get; init; } = 3 << 20;
+
     /// <summary>The memory of the entries that are sorted together, if the node's budget allows it.</summary>
     public int ChunkBytes { get; init; } = 64 << 20;
 }

@@ -27,6 +27,7 @@ internal sealed class EntryFile(Leadership leadership, ProposalQueue proposals, 
     /// <summary>Encoding so many entries takes about a millisecond.</summary>
     private const int SliceEntries = 4096;
 
+    private readonly Timestamp _at = RunFaults.FileAtPresent ? leadership.Replica.Clock.Now() : request.At;
     private ReadOnlyMemory<byte> _unread = request.Keys;
 
     /// <summary>A stored value without origin, media type or content.</summary>
@@ -74,9 +75,9 @@ internal sealed class EntryFile(Leadership leadership, ProposalQueue proposals, 
             )
                 return RangeFailures.Invalid("an entry has an invalid length");
             var key = rest.Slice(sizeof(ushort), length);
-            if (key[0] < IndexLayout.EntryMark || !writer.Precedes(key, request.At))
+            if (key[0] < IndexLayout.EntryMark || !writer.Precedes(key, _at))
                 return RangeFailures.Invalid("the keys must be entries in ascending order");
-            writer.Add(key, request.At, isTombstone: false, expiresAt: default, EmptyValue);
+            writer.Add(key, _at, isTombstone: false, expiresAt: default, EmptyValue);
             rest = rest[(sizeof(ushort) + length)..];
         }
 
@@ -101,12 +102,12 @@ internal sealed class EntryFile(Leadership leadership, ProposalQueue proposals, 
         var collected = Timestamp.Later(replica.Store.GcThreshold, proposals.ProposedThreshold);
         if (range.Growth is { } growth && growth.Covers(file.FirstKey))
             collected = Timestamp.Later(collected, growth.SealedAt);
-        if (request.At <= collected)
-            return WriteResult.Failed(RangeFailures.TooOld(request.At, collected));
+        if (_at <= collected)
+            return WriteResult.Failed(RangeFailures.TooOld(_at, collected));
 
         // The record's timestamp is above its versions, so all later commits are, under any leader.
-        if (!replica.Clock.TryReceive(request.At))
-            return WriteResult.Failed(RangeFailures.Invalid($"{request.At} is too far ahead of this node's clock"));
+        if (!replica.Clock.TryReceive(_at))
+            return WriteResult.Failed(RangeFailures.Invalid($"{_at} is too far ahead of this node's clock"));
         var record = new TransactionalRecord(RangeRecordType.RunFile, payload, TransactionId.None);
         var now = replica.Clock.Now();
         if (

@@ -116,18 +116,22 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
     private async Task WriteAsync(EntryChunk chunk, CancellationToken stopping)
     {
         using (chunk)
-            await WriteBatchesAsync(chunk, from: 0, stopping);
+        {
+            var isOfBuild = Row.ChunkEnd is not null;
+            if (!isOfBuild || !await new EntryFileWriter(index, context, chunk, Version).TryWriteAsync(stopping))
+                await WriteBatchesAsync(chunk, stopping);
+        }
     }
 
     /// <summary>
     /// Each batch lies in one range, and does not write the row, so that range commits it without intents. The next
     /// batch is sent while this one is replicated.
     /// </summary>
-    private async Task WriteBatchesAsync(EntryChunk chunk, int from, CancellationToken stopping)
+    private async Task WriteBatchesAsync(EntryChunk chunk, CancellationToken stopping)
     {
         var batch = new PackedWritesBuilder(index.Entries);
         var previous = Task.CompletedTask;
-        while (from < chunk.Count)
+        for (var from = 0; from < chunk.Count; )
         {
             var range = index.FindEntries(context.Catalog.Current!)?.Find(chunk[from]);
             var end = range?.End is { } bound ? chunk.CountBelow(bound) : chunk.Count;

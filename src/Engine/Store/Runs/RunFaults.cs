@@ -16,6 +16,8 @@ internal static class RunFaults
         MissingIsAbsent = new(),
         // A request goes by what it has fetched, although a table was frozen since.
         StaleFetch = new(),
+        // A logged file has the leader's present timestamp, and not that of its request.
+        FileAtPresent = new(),
         // A checkpoint names a run that was not synced.
         UnsyncedRun = new();
 }
