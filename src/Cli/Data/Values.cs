@@ -5,6 +5,7 @@ using System.Text.Unicode;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Interfaces.Values;
 using GrainDb.Shared;
 
 namespace GrainDb.Cli.Data;
@@ -18,8 +19,7 @@ internal static class Values
     /// <summary>The most that a server's <c>MaxValueBytes</c> can allow.</summary>
     public const int MaxBytes = 16 * 1024 * 1024;
 
-    /// <summary>As in the API: common parsers take 64 levels, with those around the value.</summary>
-    public const int MaxJsonDepth = 56;
+    public const int MaxJsonDepth = StoredJson.MaxDepth;
 
     public static string GuessType(ReadOnlySpan<byte> value)
     {
@@ -31,14 +31,9 @@ internal static class Values
     }
 
     /// <summary>Whether the value says that it is JSON, and is.</summary>
-    public static bool IsJson(Blob value) => IsJsonType(value.MediaType) && IsDocument(value.Bytes.Span);
+    public static bool IsJson(Blob value) => IsJsonType(value.MediaType) && StoredJson.IsDocument(value.Bytes.Span);
 
-    public static bool IsJsonType(string mediaType)
-    {
-        var type = mediaType.Split(';')[0].Trim();
-        return type.Equals(Connection.JsonType, StringComparison.OrdinalIgnoreCase)
-            || type.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
-    }
+    public static bool IsJsonType(string mediaType) => StoredJson.IsMediaType(mediaType);
 
     /// <summary>A document without the white space around it, and with spaces in place of its line breaks.</summary>
     public static ReadOnlySpan<byte> OnOneLine(ReadOnlySpan<byte> document)
