@@ -3,7 +3,9 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Filters;
 using GrainDb.Engine.Memory;
 using GrainDb.Engine.Queries;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
@@ -26,9 +28,17 @@ public sealed class IndexChunkTests : IDisposable
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>With more than one, a build sends files in place of batches.</summary>
+    private int _replicas = 1;
+
     /// <summary>It starts at its first use, because its nodes see only the deliberate errors from before.</summary>
     private CalmQueries Calm =>
-        field ??= new(seed: 1, partitions: 0, change: profile => profile with { IndexBatch = 4, HasRuns = true });
+        field ??= new(
+            seed: 1,
+            partitions: 0,
+            change: profile => profile with { IndexBatch = 4, HasRuns = true },
+            replicas: _replicas
+        );
 
     private SimulatedCluster Cluster => Calm.Cluster;
 
@@ -97,9 +107,69 @@ public sealed class IndexChunkTests : IDisposable
         Assert.Equal(error is null, HasRightEntries());
     }
 
-    [Fact]
-    public void A_build_goes_on_through_splits_and_gives_its_memory_back()
+    [Theory]
+    [InlineData(null)]
+    [InlineData(nameof(RunFaults.FileAtPresent))]
+    public void A_late_file_of_another_indexer_brings_no_entry_back(string? error)
     {
+        using var made = error is null ? null : DeliberateErrors.Make(typeof(RunFaults), error);
+        _replicas = 3;
+        WriteAll(version: 1);
+        Calm.BeginIndex(Field);
+        AwaitBatches(2);
+        var indexing = Indexing;
+        var rival = Cluster.Running.First(node => node.Name != indexing);
+        var isHeld = false;
+
+        // The first indexer gets no further keys until the rival has sent a file.
+        Cluster.Network.HoldsUp = message =>
+        {
+            var content = (message.Content as RangeMessage)?.Content;
+            if (message.From == indexing && !isHeld && content is RangeChanges)
+                return TimeSpan.FromMilliseconds(500);
+            if (message.From != rival.Name || content is not RangeEntries)
+                return TimeSpan.Zero;
+            isHeld = true;
+            return Timeout;
+        };
+        Cluster.Begin(rival, async node =>
+        {
+            for (var indexer = new Indexer(Index, node.Node.Queries.Context); !isHeld; )
+                await indexer.RoundAsync(CancellationToken.None);
+        });
+        Assert.True(Cluster.Until(() => isHeld, Timeout));
+        Assert.True(HasRightEntries());
+        WriteAll(version: 2);
+        Assert.True(HasRightEntries());
+
+        Cluster.Wait(Timeout);
+
+        Assert.Equal(error is null, HasRightEntries());
+    }
+
+    [Fact]
+    public void A_successor_completes_a_chunk_of_files_after_all_nodes_have_lost_their_power()
+    {
+        _replicas = 3;
+        WriteAll(version: 1);
+        Calm.BeginIndex(Field);
+        AwaitBatches(12);
+
+        foreach (var node in Cluster.Names)
+            Cluster.MachineOf(node).LosePower();
+        foreach (var node in Cluster.Names)
+            Cluster.Restart(node);
+        WriteAll(version: 2);
+
+        Assert.True(HasRightEntries());
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_build_goes_on_through_splits_and_gives_its_memory_back(int replicas)
+    {
+        _replicas = replicas;
         WriteAll(version: 1);
         Calm.BeginIndex(Field);
         AwaitBatches(2);

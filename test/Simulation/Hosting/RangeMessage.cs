@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
@@ -8,9 +9,15 @@ namespace GrainDb.Simulation.Hosting;
 /// <param name="Content">The request.</param>
 internal sealed record RangeMessage(RangeId Range, object Content)
 {
-    /// <summary>The steps of a commit over several ranges are idempotent, so the network may repeat them.</summary>
+    /// <summary>The network may repeat what is idempotent: the steps of a commit, and the entries of a build.</summary>
     public bool MayRepeat =>
-        Content is RangePrepare or RangeDecide or RangeClaim or Resolution[] or RangeCommit { Others.Length: > 0 };
+        Content
+            is RangePrepare
+                or RangeDecide
+                or RangeClaim
+                or RangeEntries
+                or Resolution[]
+                or RangeCommit { Others.Length: > 0 };
 }
 
 /// <summary>A scan of any replica of a range.</summary>

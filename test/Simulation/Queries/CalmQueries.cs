@@ -24,13 +24,15 @@ internal sealed class CalmQueries : IDisposable
 
     /// <param name="seed">Of the cluster.</param>
     /// <param name="maxSortedMatches">The limit of an order without an index.</param>
-    /// <param name="partitions">The keys have one replica in each of so many ranges; zero sorts them in one.</param>
+    /// <param name="partitions">The keys lie in so many ranges; zero sorts them in one.</param>
     /// <param name="change">Changes the cluster's profile.</param>
+    /// <param name="replicas">Of each range of the keys and of their indexes.</param>
     public CalmQueries(
         int seed,
         int maxSortedMatches = QueryLimits.MaxSortedMatches,
         int partitions = 2,
-        Func<Profile, Profile>? change = null
+        Func<Profile, Profile>? change = null,
+        int replicas = 1
     )
     {
         var profile = Profile.WithUsualTimes(3) with { IndexBatch = 100, MaxSortedMatches = maxSortedMatches };
@@ -38,7 +40,7 @@ internal sealed class CalmQueries : IDisposable
         Cluster.Create(
             RequestHistory.Keyspace with
             {
-                ReplicationFactor = 1,
+                ReplicationFactor = replicas,
                 Retention = Retention,
                 Partitioning = partitions == 0 ? KeyspacePartitioning.Range : KeyspacePartitioning.Hash,
                 Partitions = partitions == 0 ? RequestHistory.Keyspace.Partitions : partitions,
