@@ -59,11 +59,6 @@ public sealed class KeyRange
     /// <summary>The end that <see cref="Between"/> got. A scan takes an empty one for none.</summary>
     internal Key? End => HasEnd ? _end : default(Key?);
 
-    internal Interval Interval => new(Start.Bytes, _end.Bytes);
-
-    internal static KeyRange Of(Interval keys) =>
-        Between(new Key(keys.Start), keys.End.IsEmpty ? default(Key?) : new Key(keys.End));
-
     private bool HasEnd { get; init; }
 
     private KeyRange With(bool isDescending, bool leavesSnapshot)

@@ -124,8 +124,8 @@ public sealed partial class Keyspace<T>
         CountAsync(range, asOf: null, progress: null, cancellationToken);
 
     /// <summary>
-    /// Deletes keys, 1 000 in each transaction. <b>The whole is not atomic</b>: after a failure, call it again. A key
-    /// that is written meanwhile may stay.
+    /// Deletes keys, up to 10 000 in each transaction. <b>The whole is not atomic</b>: after a failure, call it again.
+    /// A key that is written meanwhile may stay.
     /// </summary>
     /// <param name="range">
     /// Which keys. Only <see cref="KeyRange.All"/> deletes all of them; the database refuses an empty prefix.
@@ -169,53 +169,29 @@ public sealed partial class Keyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(range);
-        var (deleted, hasBegun) = (0L, false);
-
-        // The first step names the whole interval, so the node can refuse bounds that look like a mistake.
-        var first = await StepAsync(range, cursor: null);
-        var next = first.Cursor;
-        var parts = next is null ? null : await TryCutAsync(range, first);
-
-        // A part costs a commit even if it is empty, so parts begin only after as many steps as there are parts.
-        for (var steps = 1; next is not null && (parts is null || steps < parts.Count); steps++)
-            next = (await StepAsync(range, next)).Cursor;
-        if (next is null)
-            return deleted;
-
-        // The step of a part goes to its leader, and commits in that range alone.
-        foreach (var part in parts!)
-        {
-            string? cursor = null;
-            do cursor = (await StepAsync(KeyRange.Of(part), cursor)).Cursor;
-            while (cursor is not null);
-        }
-
-        return deleted;
-
-        async Task<IntervalStep> StepAsync(KeyRange keys, string? cursor)
+        var deleted = 0L;
+        string? cursor = null;
+        do
         {
             RunningDelegate.Current?.RefuseWrite(Backend);
             IntervalStep step;
             try
             {
-                step = await Backend.Keys.DeleteAsync(View, keys, cursor, cancellationToken);
+                step = await Backend.Keys.DeleteAsync(View, range, cursor, cancellationToken);
             }
             catch (GrainDbException failed)
-                when (failed.Outcome == Outcome.Applied || (failed.Outcome == Outcome.NotApplied && hasBegun))
+                when (failed.Outcome == Outcome.Applied || (failed.Outcome == Outcome.NotApplied && cursor is not null))
             {
                 // That outcome is one step's. The count proves nothing, because a repeated step may not know its own.
                 throw new GrainDbException(failed.Failure with { Outcome = Outcome.Unknown }, failed);
             }
 
-            (deleted, hasBegun) = (deleted + step.Keys, true);
+            deleted += step.Keys;
+            cursor = step.Cursor;
             progress?.Invoke(deleted);
-            return step;
-        }
+        } while (cursor is not null);
+        return deleted;
     }
-
-    /// <summary>Cuts an interval where its ranges begin; null if that gives no parts.</summary>
-    private static async Task<List<Interval>?> TryCutAsync(KeyRange range, IntervalStep first) =>
-        IntervalParts.Cut(range.Interval, await first.ReadRangeStartsAsync()) is { Count: > 1 } parts ? parts : null;
 
     private IAsyncEnumerable<StoredPage> ReadPagesAsync(PageRequest first, CancellationToken cancellationToken) =>
         ScanPages.ReadAsync(first, page => Backend.Keys.ScanAsync(View, page, cancellationToken), cancellationToken);

@@ -39,7 +39,7 @@ internal static class IntervalRoutes
             .WithName("deleteKeys")
             .WithSummary("Delete keys by prefix or bounds")
             .WithDescription(
-                "Deletes at most 1000 keys of a strong keyspace in one transaction. Repeat it with the cursor until "
+                "Deletes at most 10000 keys of a strong keyspace in one transaction. Repeat it with the cursor until "
                     + "there is none. The whole is not atomic, and a key that is written meanwhile may stay."
             )
             .OfInterval()

@@ -56,8 +56,6 @@ internal sealed class IntervalsApi(
         AllParameter,
     ];
 
-    private readonly RangeDeletion _deletion = new(store, transactions);
-
     public async ValueTask<Failure?> CountAsync(HttpContext context)
     {
         var request = Read(context, write: false, CountParameters);
@@ -101,7 +99,7 @@ internal sealed class IntervalsApi(
         // The scan of a step would call a repetition not applied whose key was deleted with the keyspace.
         if (request.IdempotencyKey is { FollowsUnanswered: true })
             await directory.RequireAsync(request.Keyspace, context);
-        var page = await _deletion.StepAsync(
+        var page = await transactions.DeleteRangeAsync(
             request.Keyspace,
             query,
             RequestHash.Stamp(request.KeyOfTransaction(), "POST /v1/delete", $"{hash:x16}", query.ResumeKey),

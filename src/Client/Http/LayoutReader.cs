@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.Text.Json;
 using GrainDb.Client.Wire;
 
@@ -38,14 +37,6 @@ internal sealed class LayoutReader(
             return null; // something other than a node has answered
         }
     }
-
-    /// <summary>Returns the first keys of the ranges; none if they are unknown, or if ranges divide hashes.</summary>
-    public async Task<IEnumerable<byte[]>> ReadStartsAsync(Endpoints.Endpoint endpoint, string keyspace) =>
-        await ReadAsync(endpoint, keyspace) is { Hashed: false, Ranges: { } ranges }
-            ? ranges
-                .Where(range => Base64Url.IsValid(range.Start64))
-                .Select(range => Base64Url.DecodeFromChars(range.Start64))
-            : [];
 
     /// <summary>Asks all endpoints, unless another call has just done so.</summary>
     public Task<LayoutDocument?>[] ReadFromAll(string keyspace)

@@ -77,7 +77,7 @@ internal sealed class HttpKeys(Transport transport) : IKeyBackend
         var path = WithAsOf(Call.WithQuery($"/v1/count/{UrlPath.Segment(view.Keyspace)}", BoundsOf(range)), asOf);
         var call = Read(view, Call.WithCursor(path, cursor), "count").ScanningFrom(LeaderOf(view, range.Start));
         var page = (await transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.CountPage);
-        return new(page.Count, page.Cursor, page.ReadTimestamp, () => ReadRangeStartsAsync(call, cancellationToken));
+        return new(page.Count, page.Cursor, page.ReadTimestamp);
     }
 
     public async Task<IntervalStep> DeleteAsync(
@@ -92,7 +92,7 @@ internal sealed class HttpKeys(Transport transport) : IKeyBackend
             .Named("delete_range", view.Keyspace)
             .ScanningFrom(new(view.Keyspace, range.Start));
         var page = (await transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.DeletedPage);
-        return new(page.Deleted, page.Cursor, ReadTimestamp: null, () => ReadRangeStartsAsync(call, cancellationToken));
+        return new(page.Deleted, page.Cursor, ReadTimestamp: null);
     }
 
     public async Task<FoundPage<StoredRow>> QueryAsync(
@@ -227,7 +227,4 @@ internal sealed class HttpKeys(Transport transport) : IKeyBackend
         Call.Harmless(HttpMethod.Get, path, session: view.Session)
             .With("GrainDb-Consistency", view.Level.Header)
             .Named(operation, view.Keyspace);
-
-    private Task<IEnumerable<byte[]>> ReadRangeStartsAsync(Call answered, CancellationToken cancellationToken) =>
-        transport.Layouts.ReadStartsAsync(answered.SentTo!, answered.Keyspace!).WaitAsync(cancellationToken);
 }

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Deletions;
 using GrainDb.Engine.Feeds;
 using GrainDb.Engine.Keys;
 using GrainDb.Engine.Leases;
@@ -71,7 +72,8 @@ internal sealed class RequestParts : IDisposable
             MissesBeforeChange = host.Bounds.MissesBeforeChange,
         };
         var bulk = new BulkWrites(Indexes, host.Bounds.BulkWrites);
-        Transactions = new TransactionStore(Coordinators, Outcomes, Search, OneRequest, bulk);
+        var deletions = new IntervalDeletions(view, Keys, OneRequest, bulk, host.Bounds.Capacity, time);
+        Transactions = new TransactionStore(Coordinators, Outcomes, Search, OneRequest, bulk, deletions);
     }
 
     public TransactionRegions Regions { get; }

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Deletions;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Queries;
@@ -13,7 +14,8 @@ internal sealed class TransactionStore(
     TransactionOutcomes outcomes,
     TransactionSearch search,
     ClientTransactions whole,
-    BulkWrites bulk
+    BulkWrites bulk,
+    IntervalDeletions deletions
 ) : ITransactionStore
 {
     public Task<TransactionBegun> BeginAsync(
@@ -132,4 +134,13 @@ internal sealed class TransactionStore(
         var left = await bulk.WaitForIndexesAsync(request.Writes, timeout, cancellationToken);
         return await whole.RunAsync(request, left, cancellationToken);
     }
+
+    public Task<DeletionStep> DeleteRangeAsync(
+        string keyspace,
+        ScanQuery interval,
+        IdempotencyStamp? stamp,
+        Func<TransactRequest, TransactRequest> sign,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => deletions.StepAsync(keyspace, interval, stamp, sign, timeout, cancellationToken);
 }

@@ -257,4 +257,21 @@ public interface ITransactionStore
         TimeSpan timeout,
         CancellationToken cancellationToken
     );
+
+    /// <summary>Deletes the next keys of an interval in one transaction.</summary>
+    /// <param name="keyspace">A strong keyspace that clients can write.</param>
+    /// <param name="interval">Only its bounds and its resume key count.</param>
+    /// <param name="stamp">Null if the request has no idempotency key.</param>
+    /// <param name="sign">Names the writer.</param>
+    /// <param name="timeout">For the whole step.</param>
+    /// <param name="cancellationToken">The caller gave up: the step may still commit.</param>
+    /// <exception cref="GrainDbException">It failed. The outcome is that of this step.</exception>
+    Task<DeletionStep> DeleteRangeAsync(
+        string keyspace,
+        ScanQuery interval,
+        IdempotencyStamp? stamp,
+        Func<TransactRequest, TransactRequest> sign,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 }

@@ -158,6 +158,15 @@ public sealed record TransactRequest
     /// </summary>
     [Id(10)]
     internal bool RepeatsExactly { get; init; }
+
+    /// <summary>
+    /// Makes the request a step of the deletion of this interval; null for any other. It goes to the range in which
+    /// the rest of the interval begins, whose leader deletes the first keys that it finds. The request's only write
+    /// deletes the interval's first possible key, and tells the keyspace and the writer. The only increment of the
+    /// result is the number of deleted keys. Nodes of 0.7.0 ignore this, and carry out that write.
+    /// </summary>
+    [Id(11)]
+    internal ScanQuery? Deletion { get; init; }
 }
 
 /// <summary>
@@ -245,6 +254,10 @@ public sealed record TransactResult : IFailable<TransactResult>
     /// </summary>
     [Id(9)]
     public bool IsFinal { get; init; }
+
+    /// <summary>Of a <see cref="TransactRequest.Deletion"/>: where the next step begins; null at the end.</summary>
+    [Id(10)]
+    internal byte[]? ResumeKey { get; init; }
 
     /// <summary>A failed transaction.</summary>
     public static TransactResult Failed(Failure failure) => new() { Failure = failure };

@@ -90,7 +90,7 @@ internal sealed class NodeKeys(NodeAccess node) : IKeyBackend
                 var counting = new RangeCount(node.Keys, view.Keyspace, interval, ToConsistency(view));
                 var (count, snapshot, next) = await counting.StepAsync(cursor, left, cancellationToken);
                 Advance(view.Session, snapshot);
-                return new(count, next, snapshot.ToString(), () => FindRangeStartsAsync(view.Keyspace));
+                return new(count, next, snapshot.ToString());
             },
             cancellationToken
         );
@@ -115,8 +115,7 @@ internal sealed class NodeKeys(NodeAccess node) : IKeyBackend
                 );
                 if (cursor is not null)
                     interval = interval with { ResumeKey = Convert.FromBase64String(cursor) };
-                var deletion = new RangeDeletion(node.Keys, node.Transactions);
-                var page = await deletion.StepAsync(
+                var page = await node.Transactions.DeleteRangeAsync(
                     view.Keyspace,
                     interval,
                     stamp: null,
@@ -126,7 +125,7 @@ internal sealed class NodeKeys(NodeAccess node) : IKeyBackend
                 );
                 Advance(view.Session, page.Timestamp);
                 var next = page.ResumeKey is { } resume ? Convert.ToBase64String(resume) : null;
-                return new(page.Deleted, next, ReadTimestamp: null, () => FindRangeStartsAsync(view.Keyspace));
+                return new(page.Deleted, next, ReadTimestamp: null);
             },
             cancellationToken
         );
@@ -233,18 +232,4 @@ internal sealed class NodeKeys(NodeAccess node) : IKeyBackend
             },
             cancellationToken
         );
-
-    /// <summary>The node has just used the keyspace, so its view of the catalog has it.</summary>
-    private async Task<IEnumerable<byte[]>> FindRangeStartsAsync(string keyspace)
-    {
-        var directory = node.Get<IKeyspaceDirectory>();
-        var found = await node.CallAsync(
-            new("describe", keyspace),
-            left => directory.FindAsync(keyspace, left, CancellationToken.None),
-            CancellationToken.None
-        );
-        return found?.Partitioning == KeyspacePartitioning.Range && directory.FindLayout(keyspace) is { } layout
-            ? layout.Ranges.Select(range => range.Start)
-            : [];
-    }
 }

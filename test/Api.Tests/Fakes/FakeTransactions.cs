@@ -301,6 +301,15 @@ internal sealed class FakeTransactions(FakeStore store) : ITransactionStore
                 : Begun(transaction)
         );
 
+    public Task<DeletionStep> DeleteRangeAsync(
+        string keyspace,
+        ScanQuery interval,
+        IdempotencyStamp? stamp,
+        Func<TransactRequest, TransactRequest> sign,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => throw new NotSupportedException("deletions of intervals are tested on a real node");
+
     public ValueTask<TransactResult> TransactAsync(
         TransactRequest request,
         TimeSpan timeout,

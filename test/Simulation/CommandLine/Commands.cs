@@ -7,6 +7,7 @@ using GrainDb.Engine.Jobs.Failover;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Queries;
+using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
@@ -40,7 +41,8 @@ internal static class Commands
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --large NODES RANGES
-               GrainDb.Simulation (--control | --requests | --leases | --queries | --merges | --claims | --backups)
+               GrainDb.Simulation (--control | --requests | --leases | --queries | --deletions | --merges | --claims
+                                  | --backups)
                                   (--seeds N [--from S] | --seed S [--trace]) [--variant X]
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
                                   [--variant X] [--scenario X] [--policy X] [--tiny | --no-tiny]
@@ -58,6 +60,7 @@ internal static class Commands
           --requests    of clients on such nodes; variants: see RoutingFaults, CoordinatorFaults and ParticipantFaults
           --leases      of many holders of leases; variants: see LeaseFaults
           --queries     of queries and indexes under writers; variants: see IndexFaults
+          --deletions   the same beside deletions of intervals; variants: see DeletionFaults
           --merges      of a sliding window, whose empty ranges go; variants: see MergingFaults
           --claims      of unequal callers on busy keys; variants: see TransactionFaults and CoordinatorFaults
           --backups     of backups, pruning and restores; variants: see BackupFaults
@@ -114,6 +117,8 @@ internal static class Commands
                 "--requests" => (control = RequestRun.One) is not null,
                 "--leases" => (control = (each, trace) => LeaseRun.One(each, trace).Violation) is not null,
                 "--queries" => (control = (each, trace) => QueryRun.One(each, trace).Violation) is not null,
+                "--deletions" => (control = (each, trace) => QueryRun.One(each, trace, withDeletions: true).Violation)
+                    is not null,
                 "--merges" => (control = (each, trace) => WindowRun.One(each, trace).Violation) is not null,
                 "--claims" => (control = ClaimRun.One) is not null,
                 "--backups" => (control = (each, trace) => BackupRun.One(each, trace).Violation) is not null,
@@ -172,6 +177,7 @@ internal static class Commands
                     typeof(TransactionFaults),
                     typeof(LeaseFaults),
                     typeof(IndexFaults),
+                    typeof(DeletionFaults),
                     typeof(MergingFaults),
                     typeof(ReplicationFaults),
                     typeof(StorageFaults),

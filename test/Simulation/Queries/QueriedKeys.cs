@@ -65,6 +65,8 @@ internal sealed class QueriedKeys
 
     public List<AnsweredQuery> Answers { get; } = [];
 
+    public List<AnsweredDeletion> Deletions { get; } = [];
+
     public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     /// <summary>Most fit an index. Beside lenient queries, some are those of a client of 0.7.0.</summary>

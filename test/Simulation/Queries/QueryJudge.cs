@@ -37,6 +37,7 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
             cluster.VersionsOf(QueriedKeys.Keyspace, map.RoutingKeyOf(key).ToArray())
         );
         keys.Answers.ForEach(Judge);
+        keys.Deletions.ForEach(new DeletionJudge(cluster, _versions).Judge);
 
         // Queries hide an entry too many, so only this finds it.
         foreach (var (index, pair) in pairs)

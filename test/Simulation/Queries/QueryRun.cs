@@ -25,6 +25,9 @@ internal sealed record QueryRunResult(string? Violation, int RowsByIndex, int Ro
 
     /// <summary>The typed queries that an index answered before its widening had ended.</summary>
     public int AnswersBeforeWidening { get; init; }
+
+    /// <summary>The keys that the steps of deletions have counted.</summary>
+    public int DeletedKeys { get; init; }
 }
 
 /// <summary>
@@ -33,7 +36,7 @@ internal sealed record QueryRunResult(string? Violation, int RowsByIndex, int Ro
 /// </summary>
 internal static class QueryRun
 {
-    public static QueryRunResult One(int seed, Trace trace, bool isLenient = false)
+    public static QueryRunResult One(int seed, Trace trace, bool isLenient = false, bool withDeletions = false)
     {
         var world = new World(seed, trace);
         var keys = new QueriedKeys(world.NewRandom("profile"), isLenient: isLenient)
@@ -49,7 +52,7 @@ internal static class QueryRun
                 IndexBatch = keys.Draw.Any(1, 1, 4, 100),
 
                 // With such short slices most scans reach the lane, and wait for their turn in place of an index.
-                Capacity = new() { SliceRows = world.NewRandom("slices").Next(1, 6) },
+                Capacity = new() { SliceRows = world.NewRandom("slices").Next(1, 6), DeletionKeys = 1 + (seed % 5) },
                 BulkWrites = 3,
                 MissesBeforeChange = keys.SpansIndexes ? 2 : NodeBounds.Default.MissesBeforeChange,
             }
@@ -72,6 +75,9 @@ internal static class QueryRun
             new QueryClient(cluster, new(cluster, $"writer{number}"), keys).StartWriting();
             new QueryClient(cluster, new(cluster, $"reader{number}"), keys).StartAsking();
         }
+
+        for (var number = 0; withDeletions && number < 2; number++)
+            new DeletingClient(cluster, new(cluster, $"deleter{number}"), keys).Start();
 
         new RivalIndexers(cluster).Start();
         foreach (var index in keys.Indexes)
@@ -111,6 +117,7 @@ internal static class QueryRun
         var changed = keys.Answers.Count(answer => answer.Pages[0].LeftIndex is not null);
         return new(world.Failures.FirstOrDefault(), found[true].Sum(), found[false].Sum(), changed)
         {
+            DeletedKeys = keys.Deletions.SelectMany(deletion => deletion.Steps).Sum(each => each.Step.Deleted),
             RowsByLenientEntries = keys
                 .Answers.SelectMany(answer => answer.Pages)
                 .Where(page => page.LenientMarks > 0)

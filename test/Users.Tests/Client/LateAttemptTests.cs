@@ -157,7 +157,7 @@ public sealed class LateAttemptTests(ClusterFixture fixture)
     public async Task A_deletion_that_is_refused_after_its_first_step_does_not_say_that_nothing_happened()
     {
         var keys = fixture.Client.Keyspace("default");
-        var rows = Enumerable.Range(0, 1001).Select(number => ((Key)$"late/range/{number}", (Blob)""));
+        var rows = Enumerable.Range(0, 10_001).Select(number => ((Key)$"late/range/{number}", (Blob)""));
         await keys.PutManyAsync(rows, cancellationToken: Ending);
         var network = new WatchedHandler
         {

@@ -43,6 +43,31 @@ public abstract class ManyKeysTests(ClusterFixture fixture)
         Assert.Equal(first.ReadTimestamp, second.ReadTimestamp);
     }
 
+    [Fact, OnlyInCi]
+    public async Task A_feed_the_past_and_an_index_see_each_key_of_a_long_deletion_go()
+    {
+        const int Gone = 12_000;
+        var name = $"long-deletion-{Guid.NewGuid():N}";
+        await fixture.Client.CreateKeyspaceAsync(name, cancellationToken: Ending);
+        var items = fixture.Client.Keyspace<Item>(name);
+        await items.CreateIndexAsync("by-group", prefix: default, [item => item.Group], Ending);
+        var rows = Enumerable.Range(0, Gone + 100).Select(i => ((Key)$"i/{i:00000}", new Item(i % 100)));
+        await items.PutManyAsync(rows, null, Ending);
+        Assert.Equal(121, await items.Query().Where(item => item.Group == 7).CountAsync(Ending));
+        var before = (await items.ScanPageAsync(KeyRange.All, 1, cancellationToken: Ending)).ReadTimestamp;
+
+        Assert.Equal(Gone, await items.DeleteRangeAsync(KeyRange.Between("i/", $"i/{Gone}"), Ending));
+        await items.PutAsync("i/00008", new(7), cancellationToken: Ending);
+
+        Assert.Equal(2, await items.Query().Where(item => item.Group == 7).CountAsync(Ending));
+        Assert.Equal(1, await items.Query().Where(item => item.Group == 8).CountAsync(Ending));
+        Assert.Equal(Gone + 100, await items.CountAsync(KeyRange.All, before, progress: null, Ending));
+        var changes = await items.WatchAsync(from: before, cancellationToken: Ending).Take(Gone).ToListAsync(Ending);
+        Assert.Equal(rows.Take(Gone).Select(row => row.Item1), changes.Select(change => change.Key));
+        Assert.All(changes, change => Assert.True(change.IsDeleted));
+        await fixture.Client.DeleteKeyspaceAsync(name, Ending);
+    }
+
     [Fact]
     public async Task A_failed_batch_says_how_many_rows_are_stored()
     {
@@ -145,6 +170,8 @@ public abstract class ManyKeysTests(ClusterFixture fixture)
     private static IEnumerable<(Key, long)> Rows(string prefix, int count) =>
         Enumerable.Range(0, count).Select(i => (new Key($"{prefix}{i:0000}"), (long)i));
 
+    private sealed record Item(int Group);
+
     [Collection(nameof(SiloFixture))]
     public sealed class InSilo(SiloFixture silos) : ManyKeysTests(silos);
 
@@ -171,10 +198,20 @@ public abstract class ManyKeysTests(ClusterFixture fixture)
             Assert.InRange(first.Deleted, 1, 1000);
             Assert.Equal((first.Deleted, false, true), (again.Deleted, first.IsReplay, again.IsReplay));
             Assert.Equal(1100 - first.Deleted, await keyspace.CountAsync(KeyRange.Prefix("k/"), Ending));
-            var last = await DeleteAsync("last", again.Cursor);
-            Assert.Equal((1100 - first.Deleted, null), (last.Deleted, last.Cursor));
-            Assert.Equal((last.Deleted, null, true), await DeleteAsync("last", again.Cursor));
+            var deleted = first.Deleted;
+            for (var (step, cursor) = (2, again.Cursor); cursor is not null; step++)
+            {
+                var next = await DeleteAsync($"step-{step}", cursor);
+                Assert.Equal((next.Deleted, true), WithoutCursor(await DeleteAsync($"step-{step}", cursor)));
+                deleted += next.Deleted;
+                cursor = next.Cursor;
+            }
+
+            Assert.Equal(1100, deleted);
             Assert.Equal(1, await keyspace.CountAsync(KeyRange.All, Ending));
+
+            static (int, bool) WithoutCursor((int Deleted, string? Cursor, bool IsReplay) answer) =>
+                (answer.Deleted, answer.IsReplay);
 
             async Task<(int Deleted, string? Cursor, bool IsReplay)> DeleteAsync(string key, string? cursor)
             {

@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Web;
@@ -6,7 +5,7 @@ using GrainDb.Client.Http;
 
 namespace GrainDb.Client.Tests;
 
-/// <summary>Counts and deletions over several ranges. A long deletion is cut where ranges begin.</summary>
+/// <summary>Counts and deletions over several ranges.</summary>
 public sealed class PartsOfRangesTests(ClusterFixture fixture) : IAsyncLifetime
 {
     private const int Keys = 6000;
@@ -23,6 +22,8 @@ public sealed class PartsOfRangesTests(ClusterFixture fixture) : IAsyncLifetime
     private Keyspace<long> Direct => fixture.Client.Keyspace<long>(_name);
 
     private Keyspace<long> Watched => _watched.Keyspace<long>(_name);
+
+    private int DeletionSteps => _network.Seen.Count(uri => uri.AbsolutePath == $"/v1/delete/{_name}");
 
     public ValueTask InitializeAsync()
     {
@@ -68,66 +69,20 @@ public sealed class PartsOfRangesTests(ClusterFixture fixture) : IAsyncLifetime
         await fixture.Client.CreateKeyspaceAsync(_name, cancellationToken: Ending);
     }
 
-    [Fact, OnlyInCi]
-    public async Task A_deletion_with_fewer_steps_than_ranges_is_not_cut()
-    {
-        await FillAsync(new { splitKeys = Enumerable.Range(0, 10).Select(digit => $"k/{digit}") });
-
-        Assert.Equal(Keys, await Watched.DeleteRangeAsync(Inside, Ending));
-
-        Assert.Empty(PartsOf("delete"));
-    }
-
-    [Fact]
-    public async Task A_deletion_takes_one_range_after_the_other_and_stays_within_its_bounds()
-    {
-        await FillAsync(new { splitKeys = SplitKeys });
-
-        Assert.Equal(Keys, await Watched.DeleteRangeAsync(Inside, Ending));
-
-        Assert.Equal(["k/ k/4", "k/4 k/5", "k/5 k0"], PartsOf("delete").Distinct());
-        Assert.Equal(["k", "k0"], await Direct.ScanKeysAsync(KeyRange.All, Ending).ToListAsync(Ending));
-    }
-
-    [Fact, OnlyInCi]
-    public async Task A_deletion_of_all_keys_has_parts_without_a_start_and_without_an_end()
-    {
-        await FillAsync(new { splitKeys = SplitKeys });
-
-        Assert.Equal(Keys + 2, await Watched.DeleteRangeAsync(KeyRange.All, Ending));
-
-        Assert.Equal([" a", "a k/4", "k/4 k/5", "k/5 k0", "k0 "], PartsOf("delete").Distinct());
-        Assert.Equal(0, await Direct.CountAsync(KeyRange.All, Ending));
-    }
-
-    [Fact, OnlyInCi]
-    public async Task A_deletion_whose_first_part_is_refused_does_not_say_that_nothing_happened()
-    {
-        await FillAsync(new { splitKeys = SplitKeys });
-        _network.Around = (request, send) =>
-            request.RequestUri!.Query.Contains("start64=", StringComparison.Ordinal)
-                ? Task.FromResult(new HttpResponseMessage(HttpStatusCode.Forbidden))
-                : send();
-
-        var failed = await Assert.ThrowsAsync<GrainDbException>(() => Watched.DeleteRangeAsync(Inside, Ending));
-
-        Assert.Equal(Outcome.Unknown, failed.Outcome);
-    }
-
-    [Theory, OnlyInCi]
-    [InlineData(true)]
+    [Theory]
     [InlineData(false)]
-    public async Task Without_bounds_of_keys_a_deletion_follows_its_cursor(bool isHashed)
+    [InlineData(true)]
+    public async Task A_deletion_takes_one_step_for_each_range_and_stays_within_its_bounds(bool isHashed)
     {
-        await FillAsync(isHashed ? new { partitioning = "hash", partitions = 4 } : new { splitKeys = SplitKeys });
-        _network.Around = (request, send) =>
-            !isHashed && request.RequestUri!.AbsolutePath.EndsWith("/layout", StringComparison.Ordinal)
-                ? Task.FromResult(new HttpResponseMessage(HttpStatusCode.Forbidden))
-                : send();
+        await FillAsync(isHashed ? new { partitioning = "hash", partitions = 3 } : new { splitKeys = SplitKeys });
 
-        Assert.Equal(Keys + 2, await Watched.DeleteRangeAsync(KeyRange.All, Ending));
+        Assert.Equal(Keys, await Watched.DeleteRangeAsync(Inside, Ending));
 
-        Assert.Empty(PartsOf("delete"));
+        Assert.Equal(4, DeletionSteps); // the first one scans, and ends in the first range
+        var left = await Direct.ScanKeysAsync(KeyRange.All, Ending).Select(key => $"{key}").ToListAsync(Ending);
+        Assert.Equal(["k", "k0"], left.Order(StringComparer.Ordinal));
+        Assert.Equal(2, await Watched.DeleteRangeAsync(KeyRange.All, Ending));
+        Assert.Equal(5, DeletionSteps); // a small deletion is one request, wherever its keys lie
     }
 
     /// <summary>Also stores the neighbours of <see cref="Inside"/>. Each range's first key exists.</summary>
@@ -159,16 +114,4 @@ public sealed class PartsOfRangesTests(ClusterFixture fixture) : IAsyncLifetime
             await meanwhile();
             return response;
         };
-
-    /// <returns>The start and the end of each request that has a start.</returns>
-    private List<string> PartsOf(string route) =>
-        [
-            .. _network
-                .Seen.Where(uri => uri.AbsolutePath == $"/v1/{route}/{_name}")
-                .Select(uri => HttpUtility.ParseQueryString(uri.Query))
-                .Where(query => query["start64"] is not null)
-                .Select(query => $"{Decode(query["start64"])} {Decode(query["end64"])}"),
-        ];
-
-    private static Key Decode(string? key) => new(Base64Url.DecodeFromChars(key));
 }

@@ -157,13 +157,4 @@ internal sealed record StoredPage(IEnumerable<StoredRow> Rows, Key? LastKey, str
 /// <param name="Keys">How many it has counted or deleted.</param>
 /// <param name="Cursor">Null after the last step.</param>
 /// <param name="ReadTimestamp">The snapshot of a count; null for a deletion.</param>
-/// <param name="ReadRangeStartsAsync">
-/// Asks the node that has just answered for the first keys of the ranges. It returns none if they are unknown, or if
-/// the ranges divide hashes.
-/// </param>
-internal sealed record IntervalStep(
-    long Keys,
-    string? Cursor,
-    string? ReadTimestamp,
-    Func<Task<IEnumerable<byte[]>>> ReadRangeStartsAsync
-);
+internal sealed record IntervalStep(long Keys, string? Cursor, string? ReadTimestamp);

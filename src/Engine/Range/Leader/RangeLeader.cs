@@ -202,7 +202,7 @@ internal sealed partial class RangeLeader
     /// <inheritdoc/>
     public ValueTask<TransactResult> TransactAsync(RangeTransact request) =>
         request is { Request.Writes.Count: > 0 }
-            ? _leadership.WithRoomAsync(request, _transactions.TransactAsync)
+            ? _leadership.WithRoomAsync(request, CommitTransactAsync)
             : _transactions.TransactAsync(request);
 
     /// <inheritdoc/>
@@ -332,6 +332,11 @@ internal sealed partial class RangeLeader
         ReleaseLease();
         _ended.TrySetResult();
     }
+
+    private ValueTask<TransactResult> CommitTransactAsync(RangeTransact request) =>
+        request.Request.Deletion is null
+            ? _transactions.TransactAsync(request)
+            : new LeaderDeletion(_leadership, _proposals, _checks, _reader, _transactions, request).RunAsync();
 
     private void CompleteAll(List<Proposal> proposals)
     {

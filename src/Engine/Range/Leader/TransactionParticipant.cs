@@ -401,11 +401,16 @@ internal sealed class TransactionParticipant(
             );
     }
 
-    private Attempted<TransactResult> Transact(RangeTransact request, long timeout)
+    /// <summary>One attempt of a request that has passed the checks.</summary>
+    public Attempted<TransactResult> Transact(RangeTransact request, long timeout)
     {
         Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         var transaction = request.Request;
-        if (transaction.Writes.Count > 0 && FindRepeated(request, timeout) is { } repeated)
+
+        // A step of a deletion that has found no key still stores its idempotency key.
+        var isDeletion = transaction.Deletion is not null;
+        var isLogged = isDeletion || transaction.Writes.Count > 0;
+        if (isLogged && FindRepeated(request, timeout) is { } repeated)
             return repeated;
         if (decisions.IsClosed)
             return TransactResult.Failed(KeyspaceIsBeingDeleted);
@@ -429,7 +434,7 @@ internal sealed class TransactionParticipant(
         }
 
         // A range that forgets commits goes by their timestamps, so none may lie before its transaction began.
-        if (transaction.Writes.Count > 0 && !_replica.Clock.TryReceive(request.Transaction.Began))
+        if (isLogged && !_replica.Clock.TryReceive(request.Transaction.Began))
         {
             return TransactResult.Failed(
                 Failure.NotApplied(
@@ -440,12 +445,12 @@ internal sealed class TransactionParticipant(
         }
 
         var at = _replica.Clock.Now();
-        if (transaction.Writes.Count > 0 && NotAfter.Check(at, transaction.Idempotency) is { } untimely)
+        if (isLogged && NotAfter.Check(at, transaction.Idempotency) is { } untimely)
             return TransactResult.Failed(untimely);
         var state = new NewestState(_replica.Store, proposals.Overlay, at);
         if (_evaluation.Read(request, state, out var result) is { } failure)
             return TransactResult.Failed(failure);
-        if (result.FailedChecks.Count > 0 || transaction.Writes.Count == 0)
+        if (result.FailedChecks.Count > 0 || !isLogged)
             return Answered(proposals.Answer(ProposalQueue.Done, state.HasSeenProposals));
         if (CheckDeadline(request.Deadline, at) is { } late)
             return TransactResult.Failed(late);
@@ -453,6 +458,8 @@ internal sealed class TransactionParticipant(
             return Answered(proposals.Answer(WriteResult.Failed(impossible), state.HasSeenProposals));
         if (UniqueAdmission.Check(leadership.Options, writes) is { } unbound)
             return TransactResult.Failed(unbound);
+        if (isDeletion)
+            increments = [writes.Count];
         result = result with { Increments = increments, Existed = TransactEvaluation.FindExisted(transaction, state) };
         var stamp = transaction.Idempotency;
         if (stamp is not null)
@@ -472,7 +479,7 @@ internal sealed class TransactionParticipant(
 
         return Answered(
             ProposeCommit(
-                new(request.Transaction, request.Deadline, stamp, Existed: false),
+                new(request.Transaction, request.Deadline, stamp, Existed: false) { IsOfInterval = isDeletion },
                 writes,
                 at,
                 new WriteResult { Version = at }

@@ -33,6 +33,9 @@ internal sealed record RangeCapacity
     /// <summary>The most rows that a scan reads while it holds the gate, or in one turn of the lane.</summary>
     public int SliceRows { get; init; } = 512;
 
+    /// <summary>The keys that a leader deletes in one step of the deletion of an interval.</summary>
+    public int DeletionKeys { get; init; } = TransactionLimits.MaxWrites;
+
     /// <summary>The intervals without live keys that scans skip.</summary>
     public int EmptyIntervals { get; init; } = Mvcc.EmptyIntervals.DefaultMaxIntervals;
 

@@ -269,8 +269,10 @@ internal sealed class TransactionState(RangeCapacity capacity)
             Commits.Add(new(head.Transaction, commit, head.Deadline.Add(TransactionLimits.RetryWindow)));
         if (head.Others.Length > 0)
             Unsettled.Add(new(head.Transaction, commit, head.Others));
+
+        // A repeated step goes to the start of its interval, which a split can part from all deleted keys.
         if (head.Stamp is { } stamp)
-            Remember(stamp, head.Terms, new(commit, head.Existed, lowest), commit);
+            Remember(stamp, head.Terms, new(commit, head.Existed, head.IsOfInterval ? default : lowest), commit);
     }
 
     private static void ApplyVersion(

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
@@ -17,6 +18,10 @@ internal static class TransactRoute
     {
         if (!request.AsOf.IsZero)
             return null;
+        if (request.Deletion is { } interval)
+            return snapshot.FindActive(request.Writes[0].Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong } keys
+                ? (keys, keys.Find(ScanBounds.Of(interval, keys.Keyspace.Partitioning).Start))
+                : null;
         if (request.Writes is PackedWrites packed)
         {
             if (snapshot.FindActive(packed.Keyspace) is not { } written)

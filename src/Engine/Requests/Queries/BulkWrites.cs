@@ -38,10 +38,30 @@ internal sealed class BulkWrites(IndexContext context, int leastWrites)
         if (writes.Count < leastWrites || context.Catalog.Current is not { Indexes.Count: > 0 } view)
             return timeout;
         var budget = new TimeBudget(context.Time, timeout);
+        await WaitForAsync(IndexesOf(writes, view), timeout, cancellationToken);
+        return budget.Left;
+    }
+
+    /// <summary>Delays the answer to a step of a deletion, whose keys only its leader has seen.</summary>
+    public Task WaitAfterDeletionAsync(
+        string keyspace,
+        int keys,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        keys >= leastWrites && context.Catalog.Current?.FindActive(keyspace) is { } map
+            ? WaitForAsync(map.Indexes, timeout, cancellationToken)
+            : Task.CompletedTask;
+
+    private async Task WaitForAsync(
+        IEnumerable<CatalogIndex> indexes,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
         var wait = timeout / 4 < LongestWait ? timeout / 4 : LongestWait;
         var fresh = context.Clock.Now().Add(-FreshLag);
-        await Task.WhenAll(IndexesOf(writes, view).Select(WaitAsync));
-        return budget.Left;
+        await Task.WhenAll(indexes.Select(WaitAsync));
 
         async Task WaitAsync(CatalogIndex index)
         {

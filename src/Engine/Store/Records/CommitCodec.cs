@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Records;
 /// transaction, by an idempotency key, or by both. The commit timestamp is the record's timestamp.
 /// <code>
 /// u8  flags           1 transaction, 2 idempotency stamp, 4 the first key had a live version, 8 other participants,
-///                     16 terms
+///                     16 terms, 32 a step of the deletion of an interval
 /// 16  transaction     only with flag 1 (big-endian)
 /// u64 deadline        only with flag 1: of the transaction
 /// u16 participants, each: i64 range   only with flag 8, which requires flag 1: the other participants,
@@ -27,6 +27,7 @@ internal static class CommitCodec
     private const byte HasExisted = 4;
     private const byte HasOthers = 8;
     private const byte HasTerms = 16;
+    private const byte OfInterval = 32;
 
     /// <summary>How a commit can be found again later.</summary>
     /// <param name="Transaction">The transaction; none if the commit belongs to no transaction.</param>
@@ -44,6 +45,9 @@ internal static class CommitCodec
     {
         /// <summary>How the stamp is remembered; null without one, or if some replica could not read that.</summary>
         public IdempotencyTerms? Terms { get; init; }
+
+        /// <summary>Whether it is a step of the deletion of an interval. Nodes of 0.7.0 cannot read that.</summary>
+        public bool IsOfInterval { get; init; }
     }
 
     public static void Encode(Head head, CommitWrites writes, Timestamp commit, ArrayBufferWriter<byte> buffer)
@@ -56,6 +60,7 @@ internal static class CommitCodec
                 | (head.Existed ? HasExisted : 0)
                 | (head.Others.Length == 0 ? 0 : HasOthers)
                 | (head.Terms is null ? 0 : HasTerms)
+                | (head.IsOfInterval ? OfInterval : 0)
             )
         );
         if (!head.Transaction.IsNone)
@@ -86,7 +91,7 @@ internal static class CommitCodec
     public static (Head Head, IEnumerable<RangeWriteCodec.Entry> Writes) Decode(ReadOnlyMemory<byte> payload)
     {
         var input = new PayloadReader(payload, "commit record");
-        var flags = input.Flags(HasTransaction | HasStamp | HasExisted | HasOthers | HasTerms);
+        var flags = input.Flags(HasTransaction | HasStamp | HasExisted | HasOthers | HasTerms | OfInterval);
         if ((flags & HasOthers) != 0 && (flags & HasTransaction) == 0)
             throw new InvalidDataException("a commit record has other participants but no transaction");
         var (id, deadline) = (flags & HasTransaction) != 0 ? (input.Transaction(), input.Timestamp()) : default;
@@ -97,6 +102,7 @@ internal static class CommitCodec
         var head = new Head(id, deadline, stamp, (flags & HasExisted) != 0, others)
         {
             Terms = (flags & HasTerms) != 0 ? IdempotencyTerms.Read(input) : null,
+            IsOfInterval = (flags & OfInterval) != 0,
         };
         return (head, RangeWriteCodec.Decode(input));
     }
