@@ -27,8 +27,11 @@ public sealed class DeletionTests
     }
 
     [LongTheory]
-    [InlineData(nameof(DeletionFaults.CountsWalk), 1, "has counted")]
+    [InlineData(nameof(DeletionFaults.CountsWalk), 5, "has counted")]
     [InlineData(nameof(DeletionFaults.EndsWithRange), 1, "has left key")]
+    [InlineData(nameof(DeletionFaults.RevivedKeepsStale), 1, "has other entries")]
+    [InlineData(nameof(DeletionFaults.SweepsOnePage), 1, "has other entries")]
+    [InlineData(nameof(DeletionFaults.PassIsNoChange), 3, "has other entries than the model")]
     public void An_error_is_noticed(string error, int seed, string property)
     {
         using var made = DeliberateErrors.Make(typeof(DeletionFaults), error);

@@ -19,6 +19,20 @@ public sealed record WantedDifference(
     /// <summary>Whether the keys have no entries yet, so that it is the difference from nothing.</summary>
     [Id(4)]
     public bool IsOfBuild { get; init; }
+
+    /// <summary>Whether the range may leave out a large deletion (<see cref="DifferencePage.Passed"/>).</summary>
+    [Id(5)]
+    public bool MayPass { get; init; }
+
+    /// <summary>
+    /// Where deleted keys may still have entries; null for nowhere. A key that comes back loses those first.
+    /// </summary>
+    [Id(6)]
+    public StaleKeys? Stale { get; init; }
+
+    /// <summary>Whether it asks for the deletion of all entries of <see cref="Stale"/>, at one snapshot.</summary>
+    [Id(7)]
+    public bool IsOfSweep { get; init; }
 }
 
 /// <summary>Answer to <see cref="WantedDifference"/>, for the first keys of the interval.</summary>
@@ -30,4 +44,9 @@ public sealed record DifferencePage(
     [property: Id(0)] byte[] Entries,
     [property: Id(1)] int Keys,
     [property: Id(2)] byte[]? NextKey
-);
+)
+{
+    /// <summary>Where the page may have left out deleted keys, which so keep their entries; null for nowhere.</summary>
+    [Id(3)]
+    public StaleKeys? Passed { get; init; }
+}

@@ -88,6 +88,13 @@ public sealed record RangeChanges
     /// </summary>
     [Id(14)]
     public WantedDifference? Difference { get; init; }
+
+    /// <summary>
+    /// Whether the caller can use only a few changes. If a large deletion is among them, the leader spares itself the
+    /// walk, and answers without changes and without progress. Nodes of 0.7.0 ignore it.
+    /// </summary>
+    [Id(15)]
+    public bool WantsFew { get; init; }
 }
 
 /// <summary>One committed version, or the expiry of one.</summary>

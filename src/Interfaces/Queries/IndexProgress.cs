@@ -53,6 +53,10 @@ public sealed record IndexProgress : IFailable<IndexProgress>
     [Id(9)]
     public int LenientMarks { get; init; }
 
+    /// <summary>Whether keys of a large deletion may still have entries, which queries drop.</summary>
+    [Id(10)]
+    public bool HasStaleEntries { get; init; }
+
     /// <summary>A failed request.</summary>
     public static IndexProgress Failed(Failure failure) => new() { Failure = failure };
 

@@ -10,13 +10,12 @@ namespace GrainDb.Simulation.Queries;
 
 /// <summary>
 /// Deletes intervals, each step at any node. It sends a step with an idempotency key until it has an answer, as the
-/// client over HTTP does, and one without a key only once, as a silo does.
+/// client over HTTP does, and one without a key only once, as a silo does. Each step has a writer of its own, by
+/// which the judge knows its tombstones.
 /// </summary>
 internal sealed class DeletingClient(SimulatedCluster cluster, ClientProcess process, QueriedKeys keys)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
-
-    private int _steps;
 
     public void Start() =>
         process.Start(async () =>
@@ -44,30 +43,37 @@ internal sealed class DeletingClient(SimulatedCluster cluster, ClientProcess pro
         var hasKeys = process.Random.Next(2) == 0;
         do
         {
-            var stamp = hasKeys ? new IdempotencyStamp($"{process.Name}-{_steps++}", default, default) : null;
-            var step = await SendAsync(interval, stamp);
+            var writer = ++keys.DeletionSteps;
+            var stamp = hasKeys ? new IdempotencyStamp($"step-{writer}", default, default) : null;
+            var step = await SendAsync(interval, stamp, writer);
             while (step is null && stamp is not null && cluster.AreThingsBreaking)
             {
                 await process.PauseUpToAsync(0.1);
-                step = await SendAsync(interval, stamp);
+                step = await SendAsync(interval, stamp, writer);
             }
 
             if (step is null)
                 return;
-            if (stamp is not null && process.Random.Next(3) == 0 && await SendAsync(interval, stamp) is { } again)
+            if (
+                stamp is not null
+                && process.Random.Next(3) == 0
+                && await SendAsync(interval, stamp, writer) is { } again
+            )
                 cluster.Expect(
                     again.IsRepeated && again.Timestamp == step.Timestamp,
                     $"the step of a deletion at {step.Timestamp} has taken effect again at {again.Timestamp}"
                 );
-            deletion.Steps.Add((step, Continues: interval.ResumeKey is [_, ..]));
+            deletion.Steps.Add((step, writer, Continues: interval.ResumeKey is [_, ..]));
             interval = interval with { ResumeKey = step.ResumeKey };
         } while (interval.ResumeKey is not null);
     }
 
     /// <summary>Returns null if the step fails, or no answer comes.</summary>
-    private async Task<DeletionStep?> SendAsync(ScanQuery interval, IdempotencyStamp? stamp)
+    private async Task<DeletionStep?> SendAsync(ScanQuery interval, IdempotencyStamp? stamp, ulong writer)
     {
         return (await process.CallAsync(process.AnyNode(), "deletion", Timeout, StepAsync))?.SingleOrDefault();
+
+        TransactWrite Sign(TransactWrite each) => each with { Write = each.Write with { Writer = writer } };
 
         async ValueTask<DeletionStep[]> StepAsync(NodeProcess node)
         {
@@ -79,7 +85,7 @@ internal sealed class DeletingClient(SimulatedCluster cluster, ClientProcess pro
                         QueriedKeys.Keyspace,
                         interval,
                         stamp,
-                        request => request,
+                        request => request with { Writes = [.. request.Writes.Select(Sign)] },
                         Timeout,
                         CancellationToken.None
                     ),
@@ -98,5 +104,5 @@ internal sealed class DeletingClient(SimulatedCluster cluster, ClientProcess pro
 internal sealed record AnsweredDeletion(
     KeyInterval Interval,
     Timestamp[] Acknowledged,
-    List<(DeletionStep Step, bool Continues)> Steps
+    List<(DeletionStep Step, ulong Writer, bool Continues)> Steps
 );

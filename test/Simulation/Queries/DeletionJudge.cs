@@ -1,4 +1,4 @@
-using GrainDb.Interfaces.Keys;
+using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Cluster;
@@ -13,8 +13,8 @@ internal sealed class DeletionJudge(SimulatedCluster cluster, List<HeldVersion>[
     public void Judge(AnsweredDeletion deletion)
     {
         // A step that continues runs at a leader, whose number is exact.
-        foreach (var (step, _) in deletion.Steps.Where(each => each.Continues))
-            JudgeStep(deletion.Interval, step);
+        foreach (var (step, writer, _) in deletion.Steps.Where(each => each.Continues))
+            JudgeStep(deletion.Interval, step, writer);
         if (deletion.Steps is not [.., { Step.ResumeKey: null }])
             return;
 
@@ -29,15 +29,18 @@ internal sealed class DeletionJudge(SimulatedCluster cluster, List<HeldVersion>[
         }
     }
 
-    private void JudgeStep(KeyInterval interval, DeletionStep step)
+    private void JudgeStep(KeyInterval interval, DeletionStep step, ulong writer)
     {
         var deleted = 0;
         foreach (var (key, own) in QueriedKeys.Keys.Zip(versions))
         {
-            var place = own.FindIndex(version => version.Commit == step.Timestamp && version.Stored.IsTombstone);
+            var place = own.FindLastIndex(version => StoredValue.ReadWriter(version.Stored.Value.Span) == writer);
             if (place < 0)
                 continue;
-            cluster.Expect(interval.Contains(key), $"the step at {step.Timestamp} has deleted outside its interval");
+            cluster.Expect(
+                interval.Contains(key) && own[place].Commit == step.Timestamp,
+                $"the step at {step.Timestamp} has deleted outside its interval, or at {own[place].Commit}"
+            );
             deleted += place > 0 && own[place - 1].Stored.IsLiveAt(step.Timestamp.Previous) ? 1 : 0;
         }
 

@@ -67,6 +67,9 @@ internal sealed class QueriedKeys
 
     public List<AnsweredDeletion> Deletions { get; } = [];
 
+    /// <summary>How many steps the deletions have begun.</summary>
+    public ulong DeletionSteps { get; set; }
+
     public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     /// <summary>Most fit an index. Beside lenient queries, some are those of a client of 0.7.0.</summary>

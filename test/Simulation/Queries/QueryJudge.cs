@@ -166,7 +166,7 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
                 cluster.Profile.CallTimeout,
                 CancellationToken.None
             );
-            if (!pair.Shows(now) || !pair.IsLenient)
+            if (!pair.Shows(now) || !pair.IsLenient || pair.HasStaleEntries)
                 throw new GrainDbException(index.NotReady($"{pair}"));
         });
         return pair;

@@ -52,7 +52,12 @@ internal static class QueryRun
                 IndexBatch = keys.Draw.Any(1, 1, 4, 100),
 
                 // With such short slices most scans reach the lane, and wait for their turn in place of an index.
-                Capacity = new() { SliceRows = world.NewRandom("slices").Next(1, 6), DeletionKeys = 1 + (seed % 5) },
+                Capacity = new()
+                {
+                    SliceRows = world.NewRandom("slices").Next(1, 6),
+                    DeletionKeys = 1 + (seed % 5),
+                    LargeDeletion = seed % 7 == 0 ? 2 : 1,
+                },
                 BulkWrites = 3,
                 MissesBeforeChange = keys.SpansIndexes ? 2 : NodeBounds.Default.MissesBeforeChange,
             }

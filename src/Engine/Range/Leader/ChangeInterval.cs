@@ -86,8 +86,16 @@ internal sealed class ChangeInterval
     public bool MayHaveChange(VersionStore store, Timestamp after, Timestamp upTo) =>
         store.Table.MayHaveRecentChange(Start, End, End is not null, after, upTo, _filter);
 
+    /// <summary>Returns the part of the interval that large deletions have covered lately; null if none has.</summary>
+    /// <param name="store">The range's versions.</param>
+    /// <param name="after">Only deletions above this timestamp count.</param>
+    public StaleKeys? FindDeletion(VersionStore store, Timestamp after) =>
+        store.Table.RecentDeletion is { } deletion && deletion.Newest > after
+            ? new StaleKeys(after, deletion.Start, deletion.End).Within(Start, End)
+            : null;
+
     /// <summary>Adds the changes that the store remembers.</summary>
     /// <returns>False if the store no longer remembers all of them.</returns>
     public bool TryAddRecent(VersionStore store, ChangeSelection into) =>
-        store.Table.TryRecentChanges(Start, End, End is not null, into);
+        store.Table.TryRecentChanges(Start, End, End is not null, into, _request.Difference is { MayPass: true });
 }

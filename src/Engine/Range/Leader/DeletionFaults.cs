@@ -10,6 +10,12 @@ internal static class DeletionFaults
 #endif
         // A step counts the keys of its walk, whatever has happened to them since.
         CountsWalk = new(),
+        // A key that comes back after a large deletion keeps the entries of its earlier values in an index.
+        RevivedKeepsStale = new(),
+        // The sweep of an index ends with its first page.
+        SweepsOnePage = new(),
+        // An indexer that passes a deletion takes the keys for unchanged.
+        PassIsNoChange = new(),
         // A step that ends with its range takes that for the end of the interval.
         EndsWithRange = new();
 }

@@ -16,7 +16,8 @@ internal sealed class DifferenceWalk(
     RangeChanges request,
     ChangeInterval interval,
     IndexLayout layout,
-    KeyspacePartitioning partitioning
+    KeyspacePartitioning partitioning,
+    StaleKeys? passed
 )
 {
     /// <summary>Work counts in passed keys. A value takes so many, and one more for each 64 bytes.</summary>
@@ -43,11 +44,17 @@ internal sealed class DifferenceWalk(
     public DifferencePage ToPage() => new(_difference.Entries.TakePage(), _keys, NextKey);
 
     /// <summary>Adds a changed key, with its live versions at the two snapshots.</summary>
-    public void Add(ReadOnlySpan<byte> routingKey, MvccVersion? before, MvccVersion? after)
+    /// <param name="routingKey">The key.</param>
+    /// <param name="before">Null if it had none.</param>
+    /// <param name="after">The same.</param>
+    /// <param name="stale">Of a key that comes back: the stored values whose entries it may still have.</param>
+    public void Add(ReadOnlySpan<byte> routingKey, MvccVersion? before, MvccVersion? after, List<byte[]>? stale)
     {
         if (!Covers(routingKey))
             return;
         _keys++;
+        if (stale is not null && after is { } revived && !DeletionFaults.RevivedKeepsStale)
+            DeleteStale(routingKey, stale, revived.Value);
         if (before is { } old)
             AddValue(routingKey, old.Value, isPut: false);
         if (after is { } current)
@@ -60,6 +67,7 @@ internal sealed class DifferenceWalk(
     {
         using var walk = store.NewWalk(ReadMode.PastCache, IsWanted);
         using var older = new OlderVersions(store, _after);
+        using var stale = new StaleVersions(store, _wanted.Stale, _after);
         _work = 0;
         for (walk.Seek(NextKey, Timestamp.Max); walk.IsBefore(interval.End); _work++)
         {
@@ -73,8 +81,10 @@ internal sealed class DifferenceWalk(
                 continue;
             if (_wanted.IsOfBuild)
                 AddIfLive(walk);
+            else if (_wanted.IsOfSweep)
+                AddIfStale(walk, stale);
             else
-                AddIfChanged(walk, older);
+                AddIfChanged(walk, older, stale);
             walk.NextKey();
         }
 
@@ -82,9 +92,14 @@ internal sealed class DifferenceWalk(
         return false;
     }
 
-    private bool IsWanted(VersionSummary part) =>
-        part.Oldest <= _upTo
-        && (_wanted.IsOfBuild || part.Newest > _after || (part.FirstExpiry <= _upTo && part.LastExpiry > _after));
+    private bool IsWanted(VersionSummary part)
+    {
+        if (part.Oldest > _upTo)
+            return false;
+        if (_wanted.IsOfSweep)
+            return part.Newest > _wanted.Stale!.Since;
+        return _wanted.IsOfBuild || part.Newest > _after || (part.FirstExpiry <= _upTo && part.LastExpiry > _after);
+    }
 
     private bool Covers(ReadOnlySpan<byte> routingKey)
     {
@@ -100,8 +115,43 @@ internal sealed class DifferenceWalk(
         AddValue(walk.Key, walk.ReadValue(), isPut: true);
     }
 
-    private void AddIfChanged(VersionWalk walk, OlderVersions older)
+    private void AddIfStale(VersionWalk walk, StaleVersions stale)
     {
+        if (walk.Timestamp <= _wanted.Stale!.Since || walk.IsLiveAt(_upTo) || !Covers(walk.Key))
+            return;
+        for (var isFound = stale.TryFind(walk.Key); isFound; isFound = stale.TryFindOlder())
+            AddValue(walk.Key, stale.Value, isPut: false);
+    }
+
+    /// <summary>
+    /// A stale entry may be swept already, so it must not cancel the put of the same entry for the new value.
+    /// </summary>
+    private void DeleteStale(ReadOnlySpan<byte> routingKey, List<byte[]> stale, ReadOnlyMemory<byte> current)
+    {
+        var kept = EntriesOf(routingKey, current);
+        foreach (var stored in stale)
+        {
+            foreach (var entry in EntriesOf(routingKey, stored).Except(kept, ByteOrder.Instance))
+                _difference.Entries.Add(entry, [], isPut: false);
+        }
+    }
+
+    private byte[][] EntriesOf(ReadOnlySpan<byte> routingKey, ReadOnlyMemory<byte> stored)
+    {
+        var (contentType, value) = StoredValue.Read(stored);
+        _work += WorkPerValue + (value.Length / 64);
+        return layout.EntriesOf(
+            RoutingKey.ToUserKey(partitioning, routingKey),
+            contentType,
+            value.Span,
+            (EntrySet)_wanted.Set
+        );
+    }
+
+    private void AddIfChanged(VersionWalk walk, OlderVersions older, StaleVersions stale)
+    {
+        if (walk.IsTombstone && passed?.Contains(walk.Key) == true)
+            return;
         var isWritten = walk.Timestamp > _after;
         var hasExpired = walk.IsLiveAt(_after) && !walk.IsLiveAt(_upTo);
         if (!(isWritten || hasExpired) || !Covers(walk.Key))
@@ -110,7 +160,11 @@ internal sealed class DifferenceWalk(
         // A block that the walk has skipped may have replaced the version long before it would have expired.
         var before = older.Find(walk.Key);
         if (isWritten || before?.Timestamp == walk.Timestamp)
-            Add(walk.Key, before, walk.IsLiveAt(_upTo) ? walk.Read() : null);
+        {
+            MvccVersion? after = walk.IsLiveAt(_upTo) ? walk.Read() : null;
+            Add(walk.Key, before, after, before is null && after is not null ? stale.Copy(walk.Key) : null);
+        }
+
         _work += WorkPerValue;
     }
 

@@ -77,7 +77,16 @@ internal sealed class RangeChangeFeed
         var mayWait = wait > TimeSpan.Zero;
         var hasFilled = false;
         lock (_replica.Gate)
+        {
             _leadership.Requests.Count();
+            if (
+                request.WantsFew
+                && _leadership.Refusal is null
+                && interval.FindDeletion(_replica.Store, after) is not null
+            )
+                return new() { Resolved = after };
+        }
+
         if (request.Difference is not null)
             return await ReadDifferenceAsync(request, interval, until, cancellationToken);
         while (true)
@@ -238,11 +247,16 @@ internal sealed class RangeChangeFeed
             var resolved = Timestamp.Zero;
             var fills = false;
             ChangeSelection? recent = null;
+            StaleKeys? passed = null;
             ChangeWatchers.Watcher? watcher = null;
             Failure? Select()
             {
                 if (Admit(request, interval, request.After) is { } refused)
                     return refused;
+
+                // Each step checks this, so that an index whose stale entries cannot be found any more is built anew.
+                if (_walks.CheckReadable(RangeDifferences.OldestOf(request), interval) is { } compacted)
+                    return compacted;
                 resolved = Resolved();
                 if (resolved < request.AtLeast)
                 {
@@ -250,6 +264,8 @@ internal sealed class RangeChangeFeed
                     return watcher is null || _watchers.TryAdd(watcher) ? null : TooManyWatchers();
                 }
 
+                if (request.Difference!.MayPass && request.After < request.AtLeast)
+                    passed = interval.FindDeletion(_replica.Store, request.After);
                 var selection = interval.SelectForDifference(_replica.Store);
                 if (request.After == request.AtLeast || !interval.TryAddRecent(_replica.Store, selection))
                     return null;
@@ -272,7 +288,7 @@ internal sealed class RangeChangeFeed
             }
 
             if (resolved >= request.AtLeast)
-                return await _differences.ReadAsync(request, interval, recent);
+                return await _differences.ReadAsync(request, interval, recent, passed);
             if (watcher is null)
                 return await _leadership.ConfirmReadAsync(resolved) is { } unconfirmed
                     ? RangeChangesResult.Failed(unconfirmed)

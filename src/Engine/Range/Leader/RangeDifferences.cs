@@ -5,6 +5,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Ranges;
 
@@ -31,17 +32,25 @@ internal sealed class RangeDifferences(Leadership leadership, ChangeWalks walks)
     /// <param name="request">Its later snapshot must be final.</param>
     /// <param name="interval">Its keys in this range.</param>
     /// <param name="recent">All their changes, if the store remembers them; otherwise null.</param>
+    /// <param name="passed">The keys whose tombstones the page may leave out; null for none.</param>
     public async ValueTask<RangeChangesResult> ReadAsync(
         RangeChanges request,
         ChangeInterval interval,
-        ChangeSelection? recent
+        ChangeSelection? recent,
+        StaleKeys? passed
     )
     {
         var wanted = request.Difference!;
         var page = new DifferencePage(Entries: [], Keys: 0, NextKey: null);
-        if (wanted.IsOfBuild || (request.After < request.AtLeast && recent is not { Count: 0 }))
+        if (wanted.IsOfBuild || wanted.IsOfSweep || (request.After < request.AtLeast && recent is not { Count: 0 }))
         {
-            var keys = new DifferenceWalk(request, interval, LayoutOf(wanted.Fields), leadership.Options.Partitioning);
+            var keys = new DifferenceWalk(
+                request,
+                interval,
+                LayoutOf(wanted.Fields),
+                leadership.Options.Partitioning,
+                passed
+            );
             var failure = recent is null
                 ? await WalkAsync(request, interval, keys)
                 : await LookUpAsync(request, interval, keys, KeysOf(recent));
@@ -52,6 +61,7 @@ internal sealed class RangeDifferences(Leadership leadership, ChangeWalks walks)
 
         if (await leadership.ConfirmReadAsync(request.AtLeast) is { } unconfirmed)
             return RangeChangesResult.Failed(unconfirmed);
+        page = page with { Passed = passed };
         var goesOnElsewhere = interval.End is { } end && (request.End is null || !end.SequenceEqual(request.End));
         return new()
         {
@@ -59,6 +69,9 @@ internal sealed class RangeDifferences(Leadership leadership, ChangeWalks walks)
             Difference = page.NextKey is null && goesOnElsewhere ? page with { NextKey = interval.End } : page,
         };
     }
+
+    /// <summary>The oldest snapshot that the answer needs.</summary>
+    public static Timestamp OldestOf(RangeChanges request) => request.Difference!.Stale?.Since ?? request.After;
 
     private static ReadOnlyMemory<byte>[] KeysOf(ChangeSelection changes)
     {
@@ -89,26 +102,32 @@ internal sealed class RangeDifferences(Leadership leadership, ChangeWalks walks)
     {
         var budget = new TimeBudget(leadership.Options.Time, PageTime);
         var walk = new SlicedWalk(_replica, slicesAtOnce: int.MaxValue);
-        var found = new List<(ReadOnlyMemory<byte> Key, MvccVersion? Before, MvccVersion? After)>();
+        var found =
+            new List<(ReadOnlyMemory<byte> Key, MvccVersion? Before, MvccVersion? After, List<byte[]>? Stale)>();
         foreach (var slice in keys.Chunk(Math.Max(1, _replica.Options.Capacity.SliceRows / RowsPerKey)))
         {
             found.Clear();
             lock (_replica.Gate)
             {
-                if (walks.CheckReadable(request.After, interval) is { } refused)
+                if (walks.CheckReadable(OldestOf(request), interval) is { } refused)
                     return refused;
                 walk.Begin(versions =>
                 {
+                    using var stale = new StaleVersions(versions, request.Difference!.Stale, request.After);
                     foreach (var key in slice)
+                    {
+                        var before = versions.Get(key.Span, request.After);
+                        var after = versions.Get(key.Span, request.AtLeast);
                         found.Add(
-                            (key, versions.Get(key.Span, request.After), versions.Get(key.Span, request.AtLeast))
+                            (key, before, after, before is null && after is not null ? stale.Copy(key.Span) : null)
                         );
+                    }
                 });
             }
 
             if (await walk.EndAsync() is { } unread)
                 return unread;
-            foreach (var (key, before, after) in found)
+            foreach (var (key, before, after, stale) in found)
             {
                 if (difference.IsFull || (budget.IsOver && !key.Equals(keys[0])))
                 {
@@ -116,7 +135,7 @@ internal sealed class RangeDifferences(Leadership leadership, ChangeWalks walks)
                     return null;
                 }
 
-                difference.Add(key.Span, before, after);
+                difference.Add(key.Span, before, after, stale);
             }
         }
 
@@ -142,10 +161,10 @@ internal sealed class RangeDifferences(Leadership leadership, ChangeWalks walks)
             await walk.NextTurnAsync();
             lock (_replica.Gate)
             {
-                if (walks.CheckReadable(request.After, interval) is { } refused)
+                if (walks.CheckReadable(OldestOf(request), interval) is { } refused)
                     return refused;
                 var rows = _replica.Options.Capacity.SliceRows;
-                walk.BeginWithoutGate(request.After, versions => isMore = difference.ReadSlice(versions, rows));
+                walk.BeginWithoutGate(OldestOf(request), versions => isMore = difference.ReadSlice(versions, rows));
             }
 
             if (await walk.EndAsync() is { } unread)

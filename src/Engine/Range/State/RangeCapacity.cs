@@ -36,6 +36,9 @@ internal sealed record RangeCapacity
     /// <summary>The keys that a leader deletes in one step of the deletion of an interval.</summary>
     public int DeletionKeys { get; init; } = TransactionLimits.MaxWrites;
 
+    /// <summary>A step with so many keys is large: feeds remember only its interval, and indexers pass it.</summary>
+    public int LargeDeletion { get; init; } = RecentVersions.MaxVersions / 8;
+
     /// <summary>The intervals without live keys that scans skip.</summary>
     public int EmptyIntervals { get; init; } = Mvcc.EmptyIntervals.DefaultMaxIntervals;
 

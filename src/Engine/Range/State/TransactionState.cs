@@ -259,12 +259,22 @@ internal sealed class TransactionState(RangeCapacity capacity)
         var (head, writes) = CommitCodec.Decode(payload);
         var origin = head.Transaction.IsNone ? (VersionOrigin?)null : new(head.Transaction, Timestamp.Zero);
         var lowest = default(ReadOnlyMemory<byte>);
+        var last = lowest;
+
+        // The writes of one decoding can be enumerated only once.
+        var isLargeDeletion =
+            head.IsOfInterval && CommitCodec.Decode(payload).Writes.Skip(capacity.LargeDeletion - 1).Any();
+        if (isLargeDeletion)
+            store.BeginDeletion();
         foreach (var write in writes)
         {
             ApplyVersion(store, write.Key.Span, commit, write.IsTombstone, write.ExpiresAt, origin, write.Stored.Span);
             lowest = Lower(lowest, write.Key);
+            last = write.Key;
         }
 
+        if (isLargeDeletion)
+            store.EndDeletion(lowest.Span, last.Span, commit);
         if (origin is not null)
             Commits.Add(new(head.Transaction, commit, head.Deadline.Add(TransactionLimits.RetryWindow)));
         if (head.Others.Length > 0)

@@ -66,8 +66,9 @@ internal sealed class IntervalDeletions(
             var resume = result.Increments is [not null] ? result.ResumeKey : samePlace;
             var deleted = CountDeleted(result) ?? 0;
 
-            // Only now is it known whether the step was large.
-            await bulk.WaitAfterDeletionAsync(keyspace, deleted, budget.Left, cancellationToken);
+            // An indexer passes a large step, but must follow the others.
+            if (deleted < capacity.LargeDeletion)
+                await bulk.WaitAfterDeletionAsync(keyspace, deleted, budget.Left, cancellationToken);
             return new(deleted, resume, result.CommitTimestamp, result.Repeated is not null);
         }
 

@@ -28,7 +28,7 @@ internal sealed class DifferenceReader(
     /// <summary>A range forgets a hold after a minute.</summary>
     private static readonly TimeSpan HoldEvery = TimeSpan.FromSeconds(10);
 
-    private readonly IndexFeed _feed = new(index, context, hold: row.Done);
+    private readonly IndexFeed _feed = new(index, context, hold: row.Stale?.Since ?? row.Done);
     private TimeBudget _held = new(context.Time, HoldEvery);
 
     /// <summary>The keys that have entries, cut at the bounds of ranges and where a widening has come to.</summary>
@@ -58,11 +58,15 @@ internal sealed class DifferenceReader(
         {
             if (_held.IsOver)
                 await HoldAsync();
-            return (await AskAsync(part, upTo, int.MaxValue, isOfBuild)).Difference
-                ?? throw new GrainDbException(
-                    Failure.NotApplied(ErrorCode.Unavailable, $"a transaction from before {upTo} is undecided")
-                );
+            return PageOf(await AskAsync(part, upTo, int.MaxValue, isOfBuild), upTo);
         }
+    }
+
+    /// <summary>The first page of the deletions of stale entries.</summary>
+    public async Task<DifferencePage> ReadStaleAsync(StaleKeys stale)
+    {
+        var wanted = Wanted(row.EntriesAt(stale.Start), int.MaxValue) with { Stale = stale, IsOfSweep = true };
+        return PageOf(await _feed.AskAsync(new(stale.Start, stale.End), done, done, wanted, stopping), done);
     }
 
     /// <summary>Renews the holds of all ranges, by asking for the empty difference.</summary>
@@ -71,6 +75,12 @@ internal sealed class DifferenceReader(
         _held = new(context.Time, HoldEvery);
         await ReadFirstPagesAsync(PartsBelow(null), done);
     }
+
+    private static DifferencePage PageOf(RangeChangesResult answer, Timestamp upTo) =>
+        answer.Difference
+        ?? throw new GrainDbException(
+            Failure.NotApplied(ErrorCode.Unavailable, $"a transaction from before {upTo} is undecided")
+        );
 
     private static byte[] Max(byte[] one, byte[] other) => one.SequenceCompareTo(other) >= 0 ? one : other;
 
@@ -98,13 +108,19 @@ internal sealed class DifferenceReader(
         var set = row.EntriesAt(part.Start);
         if (IndexFaults.StepIgnoresWidening && row.StrictFrom is not null && !isOfBuild)
             set = EntrySet.Wide;
-        var (definition, bytes) = (index.Definition, Math.Min(maxBytes, context.Sizes.PageBytes));
-        var wanted = new WantedDifference(definition.Fields, definition.Suffix, (int)set, bytes)
+        var wanted = Wanted(set, maxBytes) with
         {
             IsOfBuild = isOfBuild,
+
+            // Only then do all keys have the same set of entries, until they are swept.
+            MayPass = row.NextKey is null,
+            Stale = row.Stale?.Within(part.Start, part.End),
         };
         return _feed.AskAsync(part, done, upTo, wanted, stopping);
     }
+
+    private WantedDifference Wanted(EntrySet set, int maxBytes) =>
+        new(index.Definition.Fields, index.Definition.Suffix, (int)set, Math.Min(maxBytes, context.Sizes.PageBytes));
 }
 
 /// <summary>Routing keys that all have the same set of entries.</summary>

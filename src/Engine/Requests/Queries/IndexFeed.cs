@@ -154,6 +154,7 @@ internal sealed class IndexFeed
             MaxChanges = LaterChanges.MaxKeys / Ranges.Length,
             MaxBytes = LaterChanges.MaxBytes / Ranges.Length,
             Feed = Guid.Empty,
+            WantsFew = true,
         };
         var answers = await Task.WhenAll(
             Ranges.Select(range => AskAsync(range, request, timeout, CancellationToken.None))

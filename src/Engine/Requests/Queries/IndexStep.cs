@@ -1,4 +1,6 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Ranges;
+using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Queries;
@@ -37,6 +39,7 @@ internal sealed class IndexStep(
 
         var pending = _row with { Doing = IndexFaults.NoDoing ? default : upTo };
         var hasChanges = false;
+        StaleKeys? passed = null;
         var chunk = new EntryChunk(context);
         try
         {
@@ -56,15 +59,18 @@ internal sealed class IndexStep(
 
                     chunk.Add(page.Entries);
                     hasChanges |= IndexFaults.OnlyEntriesChange ? page.Entries is not [] : page.Keys > 0;
+                    passed = StaleKeys.Union(passed, page.Passed);
                     if (next is null)
                         break;
                     page = await next;
                 }
             }
 
-            if (chunk.Bytes > 0 || !writer.Row.Doing.IsZero)
-                await writer.FinishAsync(pending, _row with { Done = upTo, Doing = default }, chunk, stopping);
-            return new(upTo, hasChanges);
+            var ended = _row with { Done = upTo, Doing = default, Passed = StaleKeys.Union(_row.Passed, passed) };
+            if (chunk.Bytes > 0 || !writer.Row.Doing.IsZero || ended.Passed != _row.Passed)
+                await writer.FinishAsync(pending, ended, chunk, stopping);
+            var hasPassed = passed is not null;
+            return new(upTo, hasChanges || (hasPassed && !DeletionFaults.PassIsNoChange), hasPassed);
         }
         finally
         {
@@ -76,4 +82,5 @@ internal sealed class IndexStep(
 /// <summary>What a step has done.</summary>
 /// <param name="UpTo">Its end.</param>
 /// <param name="HasChanges">Whether a key was written or has expired, even if no entry differs.</param>
-internal readonly record struct StepResult(Timestamp UpTo, bool HasChanges);
+/// <param name="HasPassed">Whether it has left the entries of a large deletion to a sweep.</param>
+internal readonly record struct StepResult(Timestamp UpTo, bool HasChanges, bool HasPassed = false);

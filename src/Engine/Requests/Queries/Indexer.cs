@@ -45,9 +45,13 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
     /// <summary>The version of the row to which the progress belongs.</summary>
     private Timestamp _version;
 
-    /// <summary>When it last tried to save, and failed to widen. A full disk must not fail every round.</summary>
+    /// <summary>When it last tried to save, or failed to widen or sweep. A full disk must not fail each round.</summary>
     private Timestamp _savedAt,
-        _widenFailedAt;
+        _widenFailedAt,
+        _sweepFailedAt;
+
+    /// <summary>When a step has last passed a large deletion.</summary>
+    private Timestamp _passedAt;
 
     /// <summary>A task stays attached to its signal until that is raised, so idle rounds share one.</summary>
     private Task _nextQuestion = Task.CompletedTask;
@@ -162,6 +166,16 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
             return pause;
         }
 
+        if (step.HasPassed)
+            _passedAt = row.Done;
+        if (IndexSweep.IsDue(row, _passedAt) && row.Done >= _sweepFailedAt.Add(IdlePause))
+        {
+            _sweepFailedAt = row.Done;
+            await new IndexSweep(index, context, writer, row.Done, stopping).RunAsync();
+            _sweepFailedAt = Timestamp.Zero;
+            return TimeSpan.Zero;
+        }
+
         if (row.Done >= Timestamp.Later(_savedAt, writer.Row.Done).Add(SaveEvery))
         {
             _savedAt = row.Done;
@@ -169,7 +183,7 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         }
 
         return row.Done < wanted ? TimeSpan.Zero
-            : step.HasChanges ? BusyPause
+            : step.HasChanges || row.Stale is not null ? BusyPause
             : IdlePause;
     }
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using GrainDb.Engine.Filters;
+using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 
@@ -7,7 +8,8 @@ namespace GrainDb.Engine.Queries;
 
 /// <summary>
 /// The row that each transaction of an indexer checks. Without <see cref="Doing"/> and <see cref="ChunkEnd"/>, the
-/// entries are exactly those of the keys below <see cref="Built"/>, at the timestamp <see cref="Done"/>.
+/// entries are exactly those of the keys below <see cref="Built"/>, at the timestamp <see cref="Done"/>. Only keys
+/// in <see cref="Stale"/> that are gone by then may have further ones.
 /// </summary>
 /// <param name="Done">The end of the last step.</param>
 /// <param name="Doing">The end of a step that is committed in part; zero if none is.</param>
@@ -29,7 +31,12 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
     /// <summary>No state: the <see cref="ChunkEnd"/> follows behind its length, and then a state.</summary>
     private const byte HasChunk = 9;
 
+    /// <summary>No states either: <see cref="Passed"/> or <see cref="Sweeping"/> follows, and then a state.</summary>
+    private const byte HasPassed = 10,
+        HasSweeping = 11;
+
     private const int HeadBytes = 1 + (2 * sizeof(ulong));
+    private const int StaleHeadBytes = 1 + sizeof(ulong) + (2 * sizeof(ushort));
 
     /// <summary>
     /// From this routing key on, keys have only the entries that release 0.4.0 writes; null if all have those of every
@@ -48,6 +55,15 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
     /// before they have all. Empty for all further keys; null for none. Nodes of 0.7.0 cannot read such a row.
     /// </summary>
     public byte[]? ChunkEnd { get; init; }
+
+    /// <summary>The large deletions that steps have passed since the last sweep began; null for none.</summary>
+    public StaleKeys? Passed { get; init; }
+
+    /// <summary>What is left of the sweep that is under way; null for none.</summary>
+    public StaleKeys? Sweeping { get; init; }
+
+    /// <summary>Covers both. Nodes of 0.7.0 can read the row only while it is null.</summary>
+    public StaleKeys? Stale => StaleKeys.Union(Sweeping, Passed);
 
     /// <inheritdoc cref="IndexProgress.LenientMarks"/>
     public int LenientMarks { get; init; }
@@ -68,10 +84,12 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
     /// <exception cref="InvalidDataException">A newer program wrote it.</exception>
     public static ProgressRow Decode(ReadOnlySpan<byte> value)
     {
+        if (value is [HasPassed or HasSweeping, ..])
+            return DecodeWithStale(value);
         if (value is [HasChunk, var high, var low, .. var rest] && (high << 8) + low is var end && end < rest.Length)
             return Decode(rest[end..]) with { ChunkEnd = rest[..end].ToArray() };
         if (value is not [>= NarrowBuilding and <= LenientComplete and var state, ..] || value.Length < LengthOf(state))
-            throw new InvalidDataException("the progress of an index has an unknown format");
+            throw UnknownFormat();
         var key = value[LengthOf(state)..].ToArray();
         return new(
             new(BinaryPrimitives.ReadUInt64BigEndian(value[1..])),
@@ -104,7 +122,7 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
         if (head.Length > HeadBytes)
             BinaryPrimitives.WriteUInt16BigEndian(head.AsSpan(HeadBytes), (ushort)LenientMarks);
         byte[] chunk = ChunkEnd is { Length: var end } ? [HasChunk, (byte)(end >> 8), (byte)end, .. ChunkEnd] : [];
-        return [.. chunk, .. head, .. NextKey ?? []];
+        return [.. Encode(HasPassed, Passed), .. Encode(HasSweeping, Sweeping), .. chunk, .. head, .. NextKey ?? []];
     }
 
     /// <summary>Whether a routing key lies before an end, which is null for none.</summary>
@@ -141,10 +159,43 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
             IsWide = NarrowFrom is null,
             IsLenient = StrictFrom is null,
             LenientMarks = LenientMarks,
+            HasStaleEntries = Stale is not null,
             Done = Done,
             UnchangedSince = Done,
             EntriesAt = Doing.IsZero ? seen : Timestamp.Zero,
         };
+
+    private static byte[] Encode(byte tag, StaleKeys? keys)
+    {
+        if (keys is null)
+            return [];
+        var head = new byte[StaleHeadBytes];
+        head[0] = tag;
+        BinaryPrimitives.WriteUInt64BigEndian(head.AsSpan(1), keys.Since.Value);
+        BinaryPrimitives.WriteUInt16BigEndian(head.AsSpan(9), (ushort)keys.Start.Length);
+        BinaryPrimitives.WriteUInt16BigEndian(head.AsSpan(11), (ushort)keys.End.Length);
+        return [.. head, .. keys.Start, .. keys.End];
+    }
+
+    private static ProgressRow DecodeWithStale(ReadOnlySpan<byte> value)
+    {
+        if (value.Length < StaleHeadBytes)
+            throw UnknownFormat();
+        var startEnds = StaleHeadBytes + BinaryPrimitives.ReadUInt16BigEndian(value[9..]);
+        var endEnds = startEnds + BinaryPrimitives.ReadUInt16BigEndian(value[11..]);
+        if (value.Length < endEnds)
+            throw UnknownFormat();
+        var since = new Timestamp(BinaryPrimitives.ReadUInt64BigEndian(value[1..]));
+        var keys = new StaleKeys(
+            since,
+            value[StaleHeadBytes..startEnds].ToArray(),
+            value[startEnds..endEnds].ToArray()
+        );
+        var row = Decode(value[endEnds..]);
+        return value[0] == HasPassed ? row with { Passed = keys } : row with { Sweeping = keys };
+    }
+
+    private static InvalidDataException UnknownFormat() => new("the progress of an index has an unknown format");
 
     /// <summary>The bytes before the routing key.</summary>
     private static int LengthOf(byte state) => HeadBytes + (state < WideningToLenient ? 0 : sizeof(ushort));

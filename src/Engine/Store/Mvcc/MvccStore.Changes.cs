@@ -7,6 +7,9 @@ internal sealed partial class MvccStore
 {
     private RecentVersions? _recent;
 
+    /// <summary>The latest large deletions, whose tombstones are not remembered one by one; null for none.</summary>
+    public RecentDeletion? RecentDeletion => _recent?.Deletion;
+
     /// <summary>
     /// The store remembers all versions after this timestamp in the order of time; null while it does not remember any.
     /// </summary>
@@ -23,6 +26,16 @@ internal sealed partial class MvccStore
     /// <param name="maxVersions">The most that it keeps.</param>
     internal void RememberRecent(Timestamp newest, int maxVersions) => _recent ??= new(newest, maxVersions);
 
+    /// <summary>
+    /// Begins to add the tombstones of a large deletion, in ascending order. They would push all other recent versions
+    /// out, so only their interval is remembered. <see cref="EndDeletion"/> must follow before the gate opens.
+    /// </summary>
+    public void BeginDeletion() => _recent?.IsInDeletion = true;
+
+    /// <summary>Ends what <see cref="BeginDeletion"/> has begun.</summary>
+    public void EndDeletion(ReadOnlySpan<byte> first, ReadOnlySpan<byte> last, Timestamp commit) =>
+        _recent?.EndDeletion(new(first.ToArray(), [.. last, 0], commit));
+
     /// <summary>Stops remembering recent versions and expiries.</summary>
     public void ForgetRecent() => (_recent, _expiries) = (null, null);
 
@@ -31,6 +44,7 @@ internal sealed partial class MvccStore
     /// <param name="end">Exclusive end, if there is one.</param>
     /// <param name="hasEnd">Whether the interval has an end.</param>
     /// <param name="selection">The selection with its time interval.</param>
+    /// <param name="mayOmitDeletion">Whether the tombstones of <see cref="RecentDeletion"/> may be missing.</param>
     /// <returns>
     /// False if not all versions after the selection's lower bound are remembered. Then nothing was added.
     /// </returns>
@@ -41,11 +55,14 @@ internal sealed partial class MvccStore
         ReadOnlySpan<byte> start,
         ReadOnlySpan<byte> end,
         bool hasEnd,
-        ChangeSelection selection
+        ChangeSelection selection,
+        bool mayOmitDeletion = false
     )
     {
         ThrowIfCollected(selection.After);
         if (_recent is null || selection.After < _recent.CompleteAfter)
+            return false;
+        if (!mayOmitDeletion && _recent.Deletion?.MayHaveChanged(start, end, hasEnd, selection.After) == true)
             return false;
         foreach (ref readonly var entry in _recent.After(selection.After))
         {
@@ -85,6 +102,8 @@ internal sealed partial class MvccStore
     )
     {
         if (_recent is null || after < _recent.CompleteAfter)
+            return true;
+        if (_recent.Deletion?.MayHaveChanged(start, end, hasEnd, after) == true)
             return true;
         foreach (ref readonly var entry in _recent.After(after))
         {

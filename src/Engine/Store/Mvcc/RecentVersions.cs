@@ -15,14 +15,23 @@ internal sealed class RecentVersions(Timestamp completeAfter, int maxVersions)
     /// <summary>The most bytes of their keys.</summary>
     public const int MaxKeyBytes = 4 * 1024 * 1024;
 
+    /// <summary>A deletion that begins so long after the previous one gets an interval of its own.</summary>
+    private static readonly TimeSpan BetweenDeletions = TimeSpan.FromSeconds(10);
+
     private readonly List<Entry> _entries = [];
     private int _first;
     private long _keyBytes;
 
     internal readonly record struct Entry(ulong Timestamp, byte[] Key);
 
-    /// <summary>Every version above this timestamp is remembered.</summary>
+    /// <summary>Every version above this timestamp is remembered, except those of <see cref="Deletion"/>.</summary>
     public Timestamp CompleteAfter { get; private set; } = completeAfter;
+
+    /// <summary>Covers the large deletions above <see cref="CompleteAfter"/>; null if there was none.</summary>
+    public RecentDeletion? Deletion { get; private set; }
+
+    /// <summary>Whether the versions that are added now belong to a large deletion.</summary>
+    public bool IsInDeletion { get; set; }
 
     public int Count => _entries.Count - _first;
 
@@ -32,7 +41,7 @@ internal sealed class RecentVersions(Timestamp completeAfter, int maxVersions)
     /// <summary>Adds a version that is new in the store.</summary>
     public void Add(ReadOnlySpan<byte> key, ulong timestamp)
     {
-        if (timestamp <= CompleteAfter.Value)
+        if (IsInDeletion || timestamp <= CompleteAfter.Value)
             return;
         var index = _entries.Count;
         while (index > _first && IsAfter(_entries[index - 1], timestamp, key))
@@ -41,6 +50,18 @@ internal sealed class RecentVersions(Timestamp completeAfter, int maxVersions)
         _keyBytes += key.Length;
         while (Count > maxVersions || _keyBytes > MaxKeyBytes)
             ForgetOldest();
+    }
+
+    public void EndDeletion(RecentDeletion step)
+    {
+        IsInDeletion = false;
+        if (Deletion is { } earlier && step.Newest > earlier.Newest.Add(BetweenDeletions))
+        {
+            CompleteAfter = Timestamp.Later(CompleteAfter, earlier.Newest);
+            Deletion = null;
+        }
+
+        Deletion = Deletion?.With(step) ?? step;
     }
 
     /// <summary>
@@ -63,7 +84,8 @@ internal sealed class RecentVersions(Timestamp completeAfter, int maxVersions)
     }
 
     /// <summary>An empty list for the versions after those that have left the store.</summary>
-    public RecentVersions Restart(Timestamp newest) => new(Timestamp.Later(CompleteAfter, newest), maxVersions);
+    public RecentVersions Restart(Timestamp newest) =>
+        new(Timestamp.Later(CompleteAfter, newest), maxVersions) { Deletion = Deletion };
 
     private static bool IsAfter(in Entry entry, ulong timestamp, ReadOnlySpan<byte> key) =>
         entry.Timestamp > timestamp || (entry.Timestamp == timestamp && entry.Key.AsSpan().SequenceCompareTo(key) > 0);
