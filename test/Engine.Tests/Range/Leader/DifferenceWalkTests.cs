@@ -96,7 +96,7 @@ public sealed class DifferenceWalkTests
                 Difference = new(Fields, Suffix: [], (int)EntrySet.Lenient, maxBytes) { IsOfBuild = isOfBuild },
             };
             var interval = new ChangeInterval(request, ReplicaTrio.Descriptor, KeyspacePartitioning.Range);
-            var walk = new DifferenceWalk(request, interval, Layout, KeyspacePartitioning.Range);
+            var walk = new DifferenceWalk(request, interval, Layout, KeyspacePartitioning.Range, passed: null);
             while (replica.Replica.Walk((versions, _) => walk.ReadSlice(versions, sliceRows: 3))) { }
 
             (var page, var passed, next) = walk.ToPage();
