@@ -28,7 +28,6 @@ public sealed class BrokenTransactionTests
         nameof(CoordinatorFaults.OneQueue),
         nameof(TransactionFaults.ReadBelowEarlierIntent),
         nameof(TransactionFaults.ReadPastPrepare),
-        nameof(TransactionFaults.PackedWithoutOverlay),
         nameof(TransactionFaults.PackedPastIntent),
     ];
 
@@ -56,6 +55,7 @@ public sealed class BrokenTransactionTests
     [InlineData(nameof(TransactionFaults.HistoryPastIntent), nameof(Scenario.None), 1)]
     [InlineData(nameof(TransactionFaults.DieForDecided), nameof(Scenario.ClocksApart), 3)]
     [InlineData(nameof(TransactionFaults.FreeWithoutOverlay), nameof(Scenario.ClocksApart), 2)]
+    [InlineData(nameof(TransactionFaults.PackedWithoutOverlay), nameof(Scenario.ClocksApart), 3)]
     [InlineData(nameof(CoordinatorFaults.BeginByFrozenClock), nameof(Scenario.FrozenMachine), 1)]
     [InlineData(nameof(CoordinatorFaults.TrustClaim), nameof(Scenario.ClocksApart), 1)]
     [InlineData(nameof(CoordinatorFaults.CommitAfterRefusal), nameof(Scenario.ClocksApart), 5)]

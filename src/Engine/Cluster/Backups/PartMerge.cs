@@ -1,6 +1,7 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Shared.Writes;
 
 namespace GrainDb.Engine.Backups;
 
@@ -12,6 +13,12 @@ namespace GrainDb.Engine.Backups;
 /// <param name="memoryBytes">What the buffers of the incremental parts share.</param>
 internal sealed class PartMerge(SavedKeyspace saved, long memoryBytes) : IDisposable
 {
+    /// <summary>
+    /// A restore commits one returned block after the other. They are as large as the frames of a load, so that the
+    /// rounds to the followers and their disks hardly count.
+    /// </summary>
+    private const int BlockBytes = WriteFrame.FullBytes;
+
     private const int MinBufferBytes = 4 << 10;
     private const int MaxBufferBytes = 4 << 20;
 
@@ -55,7 +62,7 @@ internal sealed class PartMerge(SavedKeyspace saved, long memoryBytes) : IDispos
             }
             else
                 skipped += bytes;
-            if (kept < VersionBlock.TargetBytes && skipped < MaxBufferBytes)
+            if (kept < BlockBytes && skipped < MaxBufferBytes)
                 continue;
             yield return rows;
             (rows, kept, skipped) = ([], 0, 0);

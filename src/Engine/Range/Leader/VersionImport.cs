@@ -1,3 +1,4 @@
+using System.Buffers;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Wal;
@@ -24,10 +25,11 @@ internal static class VersionImport
     {
         if (Check(leadership, request, out var newest) is { } invalid)
             return invalid;
-        var payload = new PayloadWriter();
-        payload.Timestamp(request.GcThreshold);
-        payload.Bytes(request.Versions.Span);
-        var record = new TransactionalRecord(RangeRecordType.Import, payload.ToArray(), TransactionId.None);
+        var payload = new ArrayBufferWriter<byte>(sizeof(ulong) + request.Versions.Length);
+        var writer = new PayloadWriter(payload);
+        writer.Timestamp(request.GcThreshold);
+        writer.Bytes(request.Versions.Span);
+        var record = new TransactionalRecord(RangeRecordType.Import, payload.WrittenMemory, TransactionId.None);
         return (await leadership.RunAsync(_ => Propose())).Failure;
 
         Attempted<WriteResult> Propose()

@@ -21,11 +21,16 @@ internal static class VersionBlock
     internal const byte Tombstone = 1;
     internal const byte Expires = 2;
 
+    private const int MostHeadBytes = 1 + (2 * Varint.MaxBytes) + (2 * sizeof(ulong));
+
     /// <summary>Encodes versions.</summary>
     public static byte[] Encode(IEnumerable<MvccRow> rows)
     {
-        var writer = new PayloadWriter();
-        foreach (var (key, version) in rows)
+        // A buffer that grows would leave a trail of large arrays.
+        var all = rows as ICollection<MvccRow> ?? [.. rows];
+        var mostBytes = all.Sum(row => MostHeadBytes + row.Key.Length + row.Version.Value.Length);
+        var writer = new PayloadWriter(new(Math.Max(1, mostBytes)));
+        foreach (var (key, version) in all)
         {
             writer.Byte(
                 version.IsTombstone ? Tombstone
