@@ -266,8 +266,9 @@ internal sealed partial class RangeReplica : IRunOwner
     }
 
     /// <summary>
-    /// Whether the next checkpoint should be the first that flushes. On a nearly full disk it stays whole, because the
-    /// reserve was kept for that. Takes the gate.
+    /// Whether the first checkpoint that flushes is due. It does not wait for more log, which after a large whole
+    /// checkpoint may never come. On a nearly full disk checkpoints stay whole, because the reserve was kept for that.
+    /// Takes the gate.
     /// </summary>
     private bool HasOutgrownCheckpoints()
     {
@@ -279,7 +280,14 @@ internal sealed partial class RangeReplica : IRunOwner
                 return false;
         }
 
-        return RunFiles!.Room.ForFlush(freedBytes: 0) >= stateBytes;
+        try
+        {
+            return RunFiles!.Room.ForFlush(freedBytes: 0) >= stateBytes;
+        }
+        catch (IOException)
+        {
+            return false; // the replica was deleted meanwhile
+        }
     }
 
     /// <summary>If the run does not fit, the files that merges have replaced go all the same.</summary>

@@ -625,7 +625,7 @@ internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 || Log.ShouldShrink(stateBytes, KeptAfter(AppliedLsn));
         }
 
-        return (isDue || WouldFreeFullDisk(AppliedLsn))
+        return (isDue || HasOutgrownCheckpoints() || WouldFreeFullDisk(AppliedLsn))
             && (HasRuns || RunFiles?.Room.WouldRefuseCheckpoint(stateBytes) != true);
     }
 

@@ -66,7 +66,7 @@ internal sealed partial class VersionStore(EmptyIntervals emptyIntervals) : IDis
         Table = next;
     }
 
-    /// <summary>Adds the versions of a file that is in memory. Without layers, the table takes them one by one.</summary>
+    /// <summary>Adds a file that is in memory. Without layers, the table takes its versions one by one.</summary>
     public void Add(RunFile file)
     {
         if (!HasLayers)

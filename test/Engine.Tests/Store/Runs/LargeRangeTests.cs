@@ -40,6 +40,30 @@ public sealed class LargeRangeTests
     }
 
     [Fact]
+    public void A_large_whole_checkpoint_becomes_runs_without_further_writes_wherever_the_power_fails()
+    {
+        for (var point = 0; ; point++)
+        {
+            var earlier = new DiskReplica(new()); // its checkpoints stay whole, like those of 0.7.0
+            earlier.Write(10, [.. Enumerable.Range(0, 200).Select(key => RangeRig.Put(Key(key), new('.', 100)))]);
+            earlier.Checkpoint();
+            var replica = new DiskReplica(earlier.Disk.AfterProcessKill(), sizes: Sizes);
+            Assert.True(replica.Replica.ShouldCheckpoint());
+            var failing = replica.Disk.Operations + point;
+            replica.Disk.Faults = operation => operation.Index == failing ? DiskFault.Crash : DiskFault.None;
+
+            _ = Record.Exception(replica.Checkpoint);
+
+            var opened = new DiskReplica(replica.Disk.AfterPowerLoss(CrashOutcome.Random(point)), sizes: Sizes);
+            Assert.Equal((200, false), (opened.Content().Count, opened.Replica.HasDamagedRun));
+            if (replica.Disk.Operations > failing)
+                continue;
+            Assert.Equal((true, false), (opened.Replica.HasRuns, opened.Replica.ShouldCheckpoint()));
+            return;
+        }
+    }
+
+    [Fact]
     public void A_single_voter_keeps_whole_checkpoints()
     {
         var alone = new RangeConfiguration([ReplicaTrio.IdOf("node1")], []);
