@@ -55,6 +55,7 @@ public abstract class ManyKeysTests(ClusterFixture fixture)
         await items.PutManyAsync(rows, null, Ending);
         Assert.Equal(121, await items.Query().Where(item => item.Group == 7).CountAsync(Ending));
         var before = (await items.ScanPageAsync(KeyRange.All, 1, cancellationToken: Ending)).ReadTimestamp;
+        var watched = items.WatchAsync(from: before, cancellationToken: Ending).Take(Gone).ToListAsync(Ending);
 
         Assert.Equal(Gone, await items.DeleteRangeAsync(KeyRange.Between("i/", $"i/{Gone}"), Ending));
         await items.PutAsync("i/00008", new(7), cancellationToken: Ending);
@@ -62,7 +63,7 @@ public abstract class ManyKeysTests(ClusterFixture fixture)
         Assert.Equal(2, await items.Query().Where(item => item.Group == 7).CountAsync(Ending));
         Assert.Equal(1, await items.Query().Where(item => item.Group == 8).CountAsync(Ending));
         Assert.Equal(Gone + 100, await items.CountAsync(KeyRange.All, before, progress: null, Ending));
-        var changes = await items.WatchAsync(from: before, cancellationToken: Ending).Take(Gone).ToListAsync(Ending);
+        var changes = await watched;
         Assert.Equal(rows.Take(Gone).Select(row => row.Item1), changes.Select(change => change.Key));
         Assert.All(changes, change => Assert.True(change.IsDeleted));
         await fixture.Client.DeleteKeyspaceAsync(name, Ending);
