@@ -31,6 +31,9 @@ internal sealed class ChoreRun : IAsyncDisposable
 
     public TimeSpan LoadTook { get; private set; }
 
+    /// <summary>Whether the index also has the notes, so that its build takes many chunks.</summary>
+    public bool HasLongEntries { get; set; }
+
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
     public static async Task<ChoreRun> StartAsync() =>
@@ -43,7 +46,23 @@ internal sealed class ChoreRun : IAsyncDisposable
         LoadTook = took.Elapsed;
     }
 
-    public Task BuildIndexAsync() => Orders.CreateIndexAsync(Index, default, [order => order.Customer], Ending);
+    public Task BuildIndexAsync() =>
+        Orders.CreateIndexAsync(
+            Index,
+            default,
+            HasLongEntries
+                ? [order => order.Customer, order => order.Number, order => order.Note]
+                : [order => order.Customer],
+            Ending
+        );
+
+    /// <summary>Waits until the build has passed so many keys, and must be called before it ends.</summary>
+    public Task BuildPassesAsync(long keys) =>
+        UntilAsync($"the build has passed {keys} keys", $"keyspaces/{Orders.Name}/indexes/{Index}", index =>
+        {
+            Assert.True(Text(index, "state") != "ready", "the index was built before the kill");
+            return index.TryGetProperty("passedKeys", out var passed) && passed.GetInt64() >= keys;
+        });
 
     /// <summary>Asks a node that runs, or the given one.</summary>
     public async Task<JsonElement> AskAsync(HttpMethod method, string path, string? body = null, ClusterNode? at = null)
@@ -76,25 +95,15 @@ internal sealed class ChoreRun : IAsyncDisposable
     public Task IndexPassesAsync(DateTimeOffset moment, string keyspace = FaultCluster.Keyspace) =>
         IndexAsync(keyspace, index => PositionOf(index) >= moment);
 
-    /// <summary>Waits until the index has entries. The indexer runs at the leader of their first range.</summary>
-    /// <param name="least">How many entries.</param>
-    public async Task<(ClusterNode Node, long Entries)> IndexerAsync(long least = 1)
+    /// <summary>The indexer runs at the leader of the first range of the entries.</summary>
+    public async Task<ClusterNode> IndexerAsync()
     {
-        var list = await UntilAsync($"the index has {least} entries", "ranges", list =>
-            EntriesOf(list) >= least && LeaderOf(list) is not null
+        return Named(
+            LeaderOf(await UntilAsync("the index has a leader", "ranges", list => LeaderOf(list) is not null))
         );
-        return (Named(LeaderOf(list)), EntriesOf(list));
 
-        static string? LeaderOf(JsonElement list) => Text(RangesOf(list).First(IsOfIndex), "leader");
-
-        static long EntriesOf(JsonElement list) =>
-            RangesOf(list)
-                .Where(IsOfIndex)
-                .Sum(range =>
-                    range.TryGetProperty("keys", out var keys) && keys.ValueKind == JsonValueKind.Number
-                        ? keys.GetInt64()
-                        : 0
-                );
+        static string? LeaderOf(JsonElement list) =>
+            RangesOf(list).Where(IsOfIndex).Select(range => Text(range, "leader")).FirstOrDefault();
     }
 
     /// <summary>The ranges of the orders and of their index that a node does not lead.</summary>
@@ -130,10 +139,13 @@ internal sealed class ChoreRun : IAsyncDisposable
         await IndexPassesAsync(DateTimeOffset.UtcNow, keyspace);
         var indexed = new List<Order>();
         var examined = 0L;
+        var query = orders.Query().OrderBy(order => order.Customer);
+        if (HasLongEntries)
+            query = query.ThenBy(order => order.Number).ThenBy(order => order.Note);
         string? cursor = null;
         do
         {
-            var page = await orders.Query().OrderBy(order => order.Customer).PageAsync(5000, cursor, Ending);
+            var page = await query.PageAsync(5000, cursor, Ending);
             Assert.Equal(Index, page.Index);
             indexed.AddRange(page.Items.Select(entry => entry.Value));
             examined += page.Examined;

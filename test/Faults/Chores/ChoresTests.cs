@@ -37,9 +37,10 @@ public sealed class ChoresTests : IAsyncLifetime
         await _run.LoadAsync();
         _application = new(Orders, mayLackIndex: true, Effort.FirstSeed);
 
+        _run.HasLongEntries = true;
         var build = _run.BuildIndexAsync();
-        var (victim, entries) = await _run.IndexerAsync(least: Order.Rows / 4);
-        Assert.True(entries < Order.Rows, "the index was built before the kill");
+        var victim = await _run.IndexerAsync();
+        await _run.BuildPassesAsync(Order.Rows / 4);
         await KillDuringAsync(build, victim);
 
         await FinishAsync(Order.Old);
@@ -64,7 +65,7 @@ public sealed class ChoresTests : IAsyncLifetime
     public async Task A_bulk_update_moves_every_row_in_the_index_although_its_indexer_is_killed()
     {
         await BeginAsync();
-        var (victim, _) = await _run.IndexerAsync();
+        var victim = await _run.IndexerAsync();
 
         var moved = Order.Old.Select(order => order with { Customer = $"{order.Customer}-moved" });
         var update = Orders.PutManyAsync(Order.WithKeys(moved), null, Ending);
@@ -78,23 +79,26 @@ public sealed class ChoresTests : IAsyncLifetime
     [LongFact]
     public async Task Keys_that_expire_together_leave_the_index_although_its_indexer_is_killed()
     {
+        _run.HasLongEntries = true;
         await BeginAsync(mayLackIndex: true);
 
+        // An indexer can pass one wave faster than the test kills it, so half of the keys expire in a second one.
         // On a machine that has become much slower since the load, the last keys merely expire after the others.
         var moment = DateTimeOffset.UtcNow + _run.LoadTook + TimeSpan.FromSeconds(5);
         var (shortestTtl, lastExpiry) = (TimeSpan.FromSeconds(3), moment);
         foreach (var batch in Order.Old.Chunk(1000))
         {
-            var ttl = TimeSpan.FromTicks(Math.Max(shortestTtl.Ticks, (moment - DateTimeOffset.UtcNow).Ticks));
+            var wave = batch[0].Number < Order.Rows / 2 ? moment : moment + shortestTtl;
+            var ttl = TimeSpan.FromTicks(Math.Max(shortestTtl.Ticks, (wave - DateTimeOffset.UtcNow).Ticks));
             await Orders.PutManyAsync(Order.WithKeys(batch), ttl, Ending);
             if ((await Orders.GetAsync(Order.KeyOf(batch[0].Number), Ending))?.ExpiresAt is { } at && at > lastExpiry)
                 lastExpiry = at;
         }
 
-        var (victim, _) = await _run.IndexerAsync();
+        var victim = await _run.IndexerAsync();
         await ReachesMiddleRangeAsync(chore: null, order => order is null);
-        await victim.KillAsync(Ending);
         Assert.True(await _run.IndexPositionAsync() < lastExpiry, "the index had all expiries before the kill");
+        await victim.KillAsync(Ending);
         await Application.BesideAsync(_run.IndexPassesAsync(lastExpiry));
         await RestartAsync(victim);
 
@@ -157,7 +161,7 @@ public sealed class ChoresTests : IAsyncLifetime
     public async Task A_node_is_rebuilt_from_an_empty_disk_although_the_node_that_fills_it_is_killed()
     {
         await BeginAsync();
-        var (emptied, _) = await _run.IndexerAsync();
+        var emptied = await _run.IndexerAsync();
         await emptied.KillAsync(Ending);
         emptied.LoseData();
         await Application.AnsweredAsync();
