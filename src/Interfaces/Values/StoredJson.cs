@@ -24,6 +24,7 @@ public static class StoredJson
             || essence.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
     }
 
+    /// <summary>Whether it is one valid JSON value in UTF-8, of at most so many levels.</summary>
     public static bool IsDocument(ReadOnlySpan<byte> value, int maxDepth = MaxDepth) =>
         JsonSyntax.IsValid(value, maxDepth) && Utf8.IsValid(value);
 }
