@@ -67,20 +67,14 @@ public static class Verbs
             return ExitCode.WrongInput;
         }
 
-        await using var help = new StreamWriter(shell.Output, leaveOpen: true);
-        using var signals =
-            timeToStop is not null && parsed.CommandResult.Command is Verb { MustFinish: true }
-                ? new StopSignals(cancellationToken)
-                : null;
-        return await parsed.InvokeAsync(
-            new()
-            {
-                Output = help,
-                Error = shell.Errors,
-                ProcessTerminationTimeout = signals is null ? timeToStop : null,
-            },
-            signals?.Token ?? cancellationToken
-        );
+        try
+        {
+            return await InvokeAsync(parsed, shell, timeToStop, cancellationToken);
+        }
+        catch (IOException exception) when (exception.HResult == Verb.BrokenPipe)
+        {
+            return ExitCode.OutputClosed; // the reader of the help has had enough, as head has
+        }
     }
 
     /// <summary>
@@ -173,6 +167,29 @@ public static class Verbs
             new BackupVerb(),
             new RestoreVerb(),
         ];
+
+    private static async Task<int> InvokeAsync(
+        ParseResult parsed,
+        Shell shell,
+        TimeSpan? timeToStop,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var help = new StreamWriter(shell.Output, leaveOpen: true);
+        using var signals =
+            timeToStop is not null && parsed.CommandResult.Command is Verb { MustFinish: true }
+                ? new StopSignals(cancellationToken)
+                : null;
+        return await parsed.InvokeAsync(
+            new()
+            {
+                Output = help,
+                Error = shell.Errors,
+                ProcessTerminationTimeout = signals is null ? timeToStop : null,
+            },
+            signals?.Token ?? cancellationToken
+        );
+    }
 
     private static void Bind(Command command, CommonOptions common, Shell shell)
     {

@@ -1,5 +1,3 @@
-using GrainDb.Client.Core.Bulk;
-
 namespace GrainDb.Client;
 
 /// <summary>The keys of a scan: all of them, those with a prefix, or an interval.</summary>

@@ -1,5 +1,4 @@
 using GrainDb.Cli.Data;
-using GrainDb.Client;
 using GrainDb.Client.Core.Bulk;
 
 namespace GrainDb.Cli.Files;

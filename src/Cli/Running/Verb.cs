@@ -12,7 +12,7 @@ namespace GrainDb.Cli.Running;
 internal abstract class Verb(string name, string description) : Command(name, description)
 {
     /// <summary>EPIPE, on Linux and macOS.</summary>
-    private const int BrokenPipe = 32;
+    public const int BrokenPipe = 32;
 
     /// <summary>Whether SIGHUP and SIGQUIT cancel it like Ctrl+C, and it may then take any time to clean up.</summary>
     public virtual bool MustFinish => false;

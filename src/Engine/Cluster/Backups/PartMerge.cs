@@ -1,5 +1,4 @@
 using GrainDb.Engine.Mvcc;
-using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Shared.Writes;
 

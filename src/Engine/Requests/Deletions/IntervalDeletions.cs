@@ -8,7 +8,6 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
-using GrainDb.Interfaces.Ring;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Deletions;
