@@ -54,13 +54,12 @@ public sealed class GrainDbException : Exception
     internal Failure Failure { get; }
 
     /// <summary>
-    /// Notes <see cref="Stored"/>. If only the last request had no effect, returns the exception to throw instead.
+    /// The outcome of one request is not that of a call that makes several. Returns the exception that such a call
+    /// throws instead of this one; null if this one is true of the whole call.
     /// </summary>
-    internal GrainDbException? AfterStored(long rows, bool mayHaveStoredMore)
-    {
-        Stored = rows;
-        return (rows > 0 || mayHaveStoredMore) && Outcome == Outcome.NotApplied
-            ? new(Failure with { Outcome = Outcome.Unknown }, this) { Stored = rows }
+    /// <param name="hasBegun">Whether another request of the call may have taken effect.</param>
+    internal GrainDbException? ForWholeCall(bool hasBegun) =>
+        Outcome == Outcome.Applied || (Outcome == Outcome.NotApplied && hasBegun)
+            ? new(Failure with { Outcome = Outcome.Unknown }, this) { Stored = Stored }
             : null;
-    }
 }

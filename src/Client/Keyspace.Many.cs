@@ -179,11 +179,10 @@ public sealed partial class Keyspace<T>
             {
                 step = await Backend.Keys.DeleteAsync(View, range, cursor, cancellationToken);
             }
-            catch (GrainDbException failed)
-                when (failed.Outcome == Outcome.Applied || (failed.Outcome == Outcome.NotApplied && cursor is not null))
+            catch (GrainDbException failed) when (failed.ForWholeCall(hasBegun: cursor is not null) is { } halfDone)
             {
-                // That outcome is one step's. The count proves nothing, because a repeated step may not know its own.
-                throw new GrainDbException(failed.Failure with { Outcome = Outcome.Unknown }, failed);
+                // The count would not tell whether it has begun, because a repeated step may not know its own.
+                throw halfDone;
             }
 
             deleted += step.Keys;

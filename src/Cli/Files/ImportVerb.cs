@@ -320,8 +320,8 @@ internal sealed class ImportVerb : KeyspaceVerb
                         + "To replace what is there, give --replace.",
                     ExitCode.No
                 );
-            if (exception is GrainDbException { Outcome: Outcome.NotApplied } refused && importer.MayHaveStored)
-                throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown }, refused);
+            if ((exception as GrainDbException)?.ForWholeCall(hasBegun: importer.MayHaveStored) is { } halfDone)
+                throw halfDone;
             throw;
         }
 

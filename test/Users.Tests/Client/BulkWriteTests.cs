@@ -57,6 +57,24 @@ public sealed class BulkWriteTests
             Assert.Equal(4, _sent.Count);
         });
 
+    [Theory]
+    [InlineData(Outcome.NotApplied, 0, Outcome.NotApplied)]
+    [InlineData(Outcome.NotApplied, 1, Outcome.Unknown)]
+    [InlineData(Outcome.Applied, 0, Outcome.Unknown)]
+    [InlineData(Outcome.Applied, 1, Outcome.Unknown)]
+    public Task The_outcome_is_that_of_all_rows_and_not_of_one_batch(Outcome ofBatch, int before, Outcome ofAll) =>
+        Inline(async () =>
+        {
+            var storing = Store(Enumerable.Range(0, (before + 2) * Rows));
+            if (before > 0)
+                Answer(0);
+
+            _sent[before].SetException(new GrainDbException("idempotency_answer_dropped", ofBatch, "no room"));
+
+            var failure = await Assert.ThrowsAsync<GrainDbException>(() => storing);
+            Assert.Equal((ofAll, before * Rows), (failure.Outcome, failure.Stored));
+        });
+
     [Fact]
     public Task A_source_that_fails_counts_the_batches_that_were_still_under_way() =>
         Inline(async () =>

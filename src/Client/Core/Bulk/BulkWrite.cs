@@ -53,7 +53,9 @@ internal sealed class BulkWrite(IBatchStore store)
         catch (Exception exception)
         {
             await SettleAsync();
-            var partial = (exception as GrainDbException)?.AfterStored(Stored, store.MayHaveStored);
+            var failure = exception as GrainDbException;
+            failure?.Stored = Stored;
+            var partial = failure?.ForWholeCall(hasBegun: Stored > 0 || store.MayHaveStored);
             (partial ?? exception).Data["Stored"] = Stored; // the name that PutManyAsync documents
             if (partial is null)
                 throw;
