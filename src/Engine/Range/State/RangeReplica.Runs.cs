@@ -67,14 +67,17 @@ internal sealed partial class RangeReplica : IRunOwner
 
     /// <summary>
     /// Whether the replica may begin runs although its memory would do. A single voter may not: its two whole
-    /// checkpoints outlive a damaged block, whereas only a peer can mend a run.
+    /// checkpoints outlive a damaged block, whereas only a peer can mend a run. A move gives it other voters for a
+    /// moment, but runs stay for good. So the voters of the newest checkpoint count too.
     /// </summary>
     internal bool PrefersRuns
     {
         get
         {
             Debug.Assert(Gate.IsHeldByCurrentThread);
-            return Options.Runs is { MayBegin: true } && Configurations.Current.Voters.Length > 1;
+            return Options.Runs is { MayBegin: true }
+                && Configurations.Current.Voters.Length > 1
+                && Configurations.At(Log.CheckpointLsn).Voters.Length > 1;
         }
     }
 

@@ -80,6 +80,26 @@ public sealed class LargeRangeTests
     }
 
     [Fact]
+    public void A_single_voter_keeps_them_during_a_move_but_not_once_its_other_voters_stay()
+    {
+        Configure(new([ReplicaTrio.IdOf("node1")], []));
+        Put(0, 200);
+        _replica.Checkpoint();
+
+        Configure(ReplicaTrio.Configuration);
+        Assert.False(_replica.Replica.ShouldCheckpoint());
+
+        _replica.Checkpoint();
+        Assert.Equal((false, true), (_replica.Replica.HasRuns, _replica.Replica.ShouldCheckpoint()));
+
+        void Configure(RangeConfiguration voters) =>
+            _replica.Replica.Configurations.Append(
+                _replica.Log(RangeRecordType.Configuration, ++_now, _ => { }).Lsn,
+                voters
+            );
+    }
+
+    [Fact]
     public void A_disk_with_room_only_for_a_whole_checkpoint_gets_that()
     {
         Put(0, 200);
