@@ -6,9 +6,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Runs;
 
 /// <summary>
-/// All versions of a strong range: the active table and, once memory has been short, the layers under it. Its content
-/// is that of one <see cref="MvccStore"/> with all versions. The replica's gate guards it, and nothing here waits for
-/// the disk.
+/// All versions of a strong range: the active table and, once the range is large or memory has been short, the layers
+/// under it. Its content is that of one <see cref="MvccStore"/> with all versions. The replica's gate guards it, and
+/// nothing here waits for the disk.
 /// </summary>
 internal sealed partial class VersionStore(EmptyIntervals emptyIntervals) : IDisposable
 {
