@@ -36,7 +36,13 @@ public sealed class IndexChunkTests : IDisposable
         field ??= new(
             seed: 1,
             partitions: 0,
-            change: profile => profile with { IndexBatch = 4, HasRuns = true },
+            change: profile =>
+                profile with
+                {
+                    IndexBatch = 4,
+                    HasRuns = true,
+                    Capacity = profile.Capacity with { DeletionKeys = Rows, LargeDeletion = Rows },
+                },
             replicas: _replicas
         );
 
@@ -197,6 +203,40 @@ public sealed class IndexChunkTests : IDisposable
         Cluster.Kill(indexing);
         for (var number = 0; number < 8 * distance; number += distance)
             Calm.Write(($"k{number:000}", number % 3 == 0 ? null : "{'n':'7'}"), ($"k{number:000}+", "{'n':8}"));
+        Cluster.Restart(indexing);
+
+        Assert.True(HasRightEntries());
+    }
+
+    /// <summary>The error stands for a catalog by which a node of 0.7.0 is still there.</summary>
+    [Theory]
+    [InlineData(null)]
+    [InlineData(nameof(IndexFaults.NoDifferences))]
+    public void A_successor_takes_the_stale_entries_of_keys_that_have_come_back(string? error)
+    {
+        WriteAll(version: 1);
+        Calm.CreateIndex(Field);
+        Assert.True(HasRightEntries());
+        Cluster.Insist("a deletion", async node =>
+        {
+            var all = IndexFeed.ScanOf(Index, Timestamp.Zero, limit: 1, resumeKey: null);
+            await node.Requests.Transactions.DeleteRangeAsync(
+                QueriedKeys.Keyspace,
+                all,
+                null,
+                request => request,
+                Timeout,
+                CancellationToken.None
+            );
+            var now = node.Timestamps.Now().Add(TimeSpan.FromMilliseconds(100));
+            var pair = await node.Node.Queries.Context.AskAsync(Index, now, Timeout, CancellationToken.None);
+            Cluster.Expect(pair.HasStaleEntries, "the indexer has not passed the deletion");
+        });
+
+        var indexing = Indexing;
+        Cluster.Kill(indexing);
+        WriteAll(version: 2);
+        using var made = DeliberateErrors.Make(typeof(IndexFaults), error);
         Cluster.Restart(indexing);
 
         Assert.True(HasRightEntries());

@@ -146,7 +146,10 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
             return await BuildAsync(writer, before.Done, stopping);
 
         var wanted = Wanted > before.Done ? Wanted : Timestamp.Later(context.Clock.Now(), before.Done.Next);
-        var step = context.HasDifferences
+
+        // This node's catalog can be older than the row, and only a difference takes the stale entries of a key.
+        var hasDifferences = context.HasDifferences || writer.Row.Stale is not null;
+        var step = hasDifferences
             ? await new IndexStep(index, context, writer, before.Done, stopping).RunAsync(wanted)
             : await new FeedStep(index, context, writer, before.Done, stopping).RunAsync(wanted);
 
