@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
+using GrainDb.Client.Core.Queries;
 using GrainDb.Client.Core.Values;
 
 namespace GrainDb.Providers.Views;
@@ -27,13 +28,14 @@ internal static class ApplyingCode
 
     private static string Compute(Type grain, Type state, Type @event)
     {
+        // A state may be a list, and an event a string. The code of .NET is vast, and changes with each patch.
         var assemblies = new[] { grain, state, @event }
-            .Where(type => type != typeof(object))
+            .Where(type => !Expressions.IsOfFramework(type))
             .Select(type => type.Assembly)
             .ToHashSet();
         MethodBase[] first =
         [
-            .. InOrder(state.GetConstructors(Own)),
+            .. InOrder(state.GetConstructors(Own).Where(IsOwn)),
             .. InOrder(MethodsOf(state).Where(method => method.Name == "Apply")),
             .. InOrder(MethodsOf(grain).Where(method => method.Name == "TransitionState" && IsOwn(method))),
         ];

@@ -14,8 +14,12 @@ public sealed class ApplyingCodeTests
     public void Other_code_does_not_count_although_it_moves_the_tokens() =>
         Assert.Equal(HashOfRelease(corrected: null), HashOfRelease("Unrelated"));
 
-    /// <summary><c>Apply</c> calls a helper, and a virtual method that a subclass overrides.</summary>
-    private static string HashOfRelease(string? corrected)
+    [Fact]
+    public void The_code_of_dotnet_does_not_count_although_the_events_are_strings() =>
+        Assert.Equal(HashOfRelease(corrected: null), HashOfRelease(corrected: null, typeof(string)));
+
+    /// <summary><c>Apply</c> calls a helper, a virtual method that a subclass overrides, and one of .NET.</summary>
+    private static string HashOfRelease(string? corrected, Type? @event = null)
     {
         var module = AssemblyBuilder
             .DefineDynamicAssembly(new(NewName()), AssemblyBuilderAccess.Run)
@@ -23,12 +27,13 @@ public sealed class ApplyingCodeTests
         var state = module.DefineType("Shop.State", TypeAttributes.Public);
         if (corrected == "Unrelated")
             Define(state, "Unrelated", "Unrelated");
-        Define(state, "Apply", "Apply", Define(state, "Add", "Helper"), Define(state, "Round", "Base"));
+        var ofDotNet = typeof(object).GetMethod(nameof(GetType))!;
+        Define(state, "Apply", "Apply", Define(state, "Add", "Helper"), Define(state, "Round", "Base"), ofDotNet);
         var type = state.CreateType();
         var below = module.DefineType("Shop.Below", TypeAttributes.Public, type);
         Define(below, "Round", "Override");
         below.CreateType();
-        return ApplyingCode.HashOf(grain: type, type, typeof(object));
+        return ApplyingCode.HashOf(grain: type, type, @event ?? typeof(object));
 
         MethodInfo Define(TypeBuilder owner, string name, string role, params MethodInfo[] calls)
         {
