@@ -94,6 +94,21 @@ public sealed class SpellingTests(Hosts hosts)
 #pragma warning restore S1244
     }
 
+    [Theory, MemberData(nameof(Forms))]
+    public async Task An_index_of_elements_finds_a_double_in_all_its_spellings(Form form)
+    {
+        await using var shelf = new Shelf<Shoe>(hosts, form);
+        var tooManyForEntries = string.Join(',', Enumerable.Range(1, 1_001));
+        string[] lists = ["0.1", "0.10000000000000001,0.1", "\"0.1\"", "0,0.2", "7", $"{tooManyForEntries},0.1"];
+        foreach (var list in lists)
+            await shelf.PutJsonAsync($$"""{"sizes":[{{list}}]}""");
+        await shelf.IndexAsync(shoe => shoe.Sizes);
+
+        Assert.True(await shelf.CheckAsync(shoe => shoe.Sizes.Contains(0.1)));
+        Assert.True(await shelf.CheckAsync(shoe => shoe.Sizes.Contains(7)));
+        Assert.False(await shelf.CheckAsync(shoe => shoe.Sizes.Any(size => size >= 0.2)));
+    }
+
     [Fact]
     public async Task A_list_by_an_index_passes_no_entries_of_the_other_type()
     {
@@ -433,4 +448,6 @@ public sealed class SpellingTests(Hosts hosts)
     }
 
     public sealed record Measure(double Wide, float Narrow);
+
+    public sealed record Shoe(List<double> Sizes);
 }

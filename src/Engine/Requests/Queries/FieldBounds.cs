@@ -47,6 +47,14 @@ internal sealed class FieldBounds(Field stored, bool isOfValues)
         };
     }
 
+    /// <summary>
+    /// A typed query asks for a <c>float</c> or a <c>double</c> by both bounds of the numbers that round to it. An open
+    /// bound on elements could have more entries than a scan has keys.
+    /// </summary>
+    private static bool IsEquality(List<FieldTest> tests) =>
+        tests.Exists(test => test.Kind is TestKind.Eq or TestKind.In)
+        || (tests.Exists(test => test.Kind == TestKind.Gte) && tests.Exists(test => test.Kind == TestKind.Lte));
+
     /// <summary>With <c>[*]</c>, each part can hold for another element.</summary>
     private List<EntryInterval>? OfAll(IEnumerable<Condition> parts) =>
         stored.Path.HasStar
@@ -61,7 +69,7 @@ internal sealed class FieldBounds(Field stored, bool isOfValues)
             comparison.Tests.Where(Narrows).ToList(),
             DifferingGaps(stored, comparison.Field).ToList()
         );
-        if (tests is [])
+        if (tests is [] || (stored.Path.HasStar && !IsEquality(tests)))
             return null;
         var present = tests
             .Select(test => EntryInterval.Unite(test.EntryKeys.Select(key => IntervalOf(test.Kind, key))))

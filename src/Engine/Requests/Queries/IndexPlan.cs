@@ -37,7 +37,9 @@ internal sealed class IndexPlan
         if (hasStar && equal > 0)
             heads.Insert(0, [IndexLayout.EntryMark, IndexLayout.LongArray]);
         var isExact = equal == fields.Length;
-        var bounds = isExact || hasStar ? null : Narrow(isOfValues: false);
+
+        // Nodes of 0.7.0 could not continue the cursor of a bound on elements, and never get a lenient one.
+        var bounds = isExact || (hasStar && (equal > 0 || !query.IsLenient)) ? null : Narrow(isOfValues: false);
         Intervals = bounds is null
             ? heads.ConvertAll(head => EntryInterval.Of(isExact ? [.. head, .. query.Request.Prefix] : head))
             :
@@ -46,6 +48,8 @@ internal sealed class IndexPlan
                     bounds.Select(each => new EntryInterval([.. head, .. each.Start], [.. head, .. each.End]))
                 ),
             ];
+        if (hasStar && bounds is not null)
+            Intervals.Insert(0, EntryInterval.Of([IndexLayout.EntryMark, IndexLayout.LongArray]));
         Narrowing = (2 * equal) + (bounds is null ? 0 : 1);
         PassesOtherKeys = !isExact && query.Request.Prefix.Length > index.Definition.Prefix.Length;
         Order = IndexOrder.Of(query, stored, equal, heads, Intervals, marks);
