@@ -55,7 +55,12 @@ internal sealed class IntervalDeletions(
         interval = interval with { AsOf = Timestamp.Zero, Reverse = false, KeysOnly = true };
         var first = FirstKeyOf(interval);
         var samePlace = interval.ResumeKey ?? [];
-        return first is { } key && RunsAtLeader(keyspace, interval) ? await AskLeaderAsync(key) : await ScanAsync();
+
+        // The two ways keep an idempotency key in different ranges, so a node that has just started must not guess.
+        var view = catalog.Current ?? await catalog.RefreshAsync(cancellationToken);
+        return first is { } key && RunsAtLeader(view, keyspace, interval)
+            ? await AskLeaderAsync(key)
+            : await ScanAsync();
 
         async Task<DeletionStep> AskLeaderAsync(ReadOnlyMemory<byte> firstKey)
         {
@@ -127,12 +132,11 @@ internal sealed class IntervalDeletions(
     private static KeyWrite Deletion(ReadOnlyMemory<byte> key) =>
         new(key, WriteKind.Delete, Value: default, ContentType: "", WriteCondition.None, TimeToLive: null);
 
-    private bool RunsAtLeader(string keyspace, ScanQuery interval)
+    private static bool RunsAtLeader(CatalogSnapshot view, string keyspace, ScanQuery interval)
     {
         // A leader of 0.7.0 would delete only the first key. The scan also tells what is wrong with a keyspace.
         if (
-            catalog.Current is not { } view
-            || !view.AllNodesKnow(NodeRow.FormatOf080)
+            !view.AllNodesKnow(NodeRow.FormatOf080)
             || view.FindActive(keyspace) is not { Keyspace.Family: KeyspaceFamily.Strong } map
         )
             return false;
