@@ -179,10 +179,12 @@ public sealed partial class Keyspace<T>
             {
                 step = await Backend.Keys.DeleteAsync(View, range, cursor, cancellationToken);
             }
-            catch (GrainDbException failed) when (failed.ForWholeCall(hasBegun: cursor is not null) is { } halfDone)
+            catch (GrainDbException failed)
             {
                 // The count would not tell whether it has begun, because a repeated step may not know its own.
-                throw halfDone;
+                if (failed.ForWholeCall(hasBegun: cursor is not null) is null)
+                    throw;
+                throw failed.ForWholeCall(hasBegun: true)!;
             }
 
             deleted += step.Keys;

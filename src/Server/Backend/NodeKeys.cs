@@ -5,7 +5,6 @@ using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Queries;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Queries;
 using static GrainDb.Server.Backend.NodeReplies;

@@ -3,7 +3,6 @@ using System.Net;
 using System.Text;
 using GrainDb.Api.Access;
 using GrainDb.Api.Errors;
-using GrainDb.Api.Requests;
 using GrainDb.Api.Tests.Serving;
 using GrainDb.Api.Transactions;
 using GrainDb.Interfaces.Access;

@@ -55,7 +55,7 @@ stop_side() {
     kill "-$([ "$side" = postgres ] && echo INT || echo TERM)" ${group[$side]} 2>/dev/null || true
     # shellcheck disable=SC2086
     wait ${group[$side]} || true
-    group[$side]=''
+    group["$side"]=''
 }
 
 stop_last() { # signal: the third process of this side

@@ -61,7 +61,9 @@ public sealed class PlainTypesTests
 
     private sealed record Hooked(int Number) : IJsonOnDeserialized
     {
-        public void OnDeserialized() => ArgumentOutOfRangeException.ThrowIfNegative(Number);
+        public void OnDeserialized() => Check(Number);
+
+        private static void Check(int number) => ArgumentOutOfRangeException.ThrowIfNegative(number);
     }
 
     private sealed record Chain(int Number, Chain? Next);

@@ -45,7 +45,9 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
     /// <summary>The version of the row to which the progress belongs.</summary>
     private Timestamp _version;
 
-    /// <summary>When it last tried to save, or failed to widen or sweep. A full disk must not fail each round.</summary>
+    /// <summary>
+    /// When it last tried to save, or failed to widen or sweep. A full disk must not fail each round.
+    /// </summary>
     private Timestamp _savedAt,
         _widenFailedAt,
         _sweepFailedAt;

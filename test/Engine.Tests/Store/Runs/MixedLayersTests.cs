@@ -37,7 +37,7 @@ public sealed class MixedLayersTests
             Step(random);
             var at = (ulong)random.NextInt64((long)_threshold, (long)_now + 1);
             Assert.Equal(Expected(at), Scan(at, random.Next(1, 100), isReverse: false));
-            Assert.Equal(Expected(_now).Reverse(), Scan(_now, random.Next(1, 100), isReverse: true));
+            Assert.Equal(Enumerable.Reverse(Expected(_now)), Scan(_now, random.Next(1, 100), isReverse: true));
         }
     }
 
@@ -100,7 +100,7 @@ public sealed class MixedLayersTests
         _versions.AddRange(keys.Select(key => (key, at, true)));
     }
 
-    private IEnumerable<(string, ulong)> Expected(ulong at) =>
+    private List<(string, ulong)> Expected(ulong at) =>
         _versions
             .Where(version => version.At <= at)
             .GroupBy(version => version.Key, (_, versions) => versions.MaxBy(version => version.At))
@@ -110,7 +110,7 @@ public sealed class MixedLayersTests
             .ToList();
 
     /// <summary>It looks at the rows only at the end, when all pooled buffers are overwritten.</summary>
-    private IEnumerable<(string, ulong)> Scan(ulong at, int limit, bool isReverse)
+    private List<(string, ulong)> Scan(ulong at, int limit, bool isReverse)
     {
         var rows = new List<MvccRow>();
         var slice = new ScanSlice([], null, new Timestamp(at), limit, 1 << 20, isReverse) { IsOfLongScan = true };
