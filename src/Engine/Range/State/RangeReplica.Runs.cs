@@ -278,8 +278,11 @@ internal sealed partial class RangeReplica : IRunOwner
         long stateBytes;
         lock (Gate)
         {
-            stateBytes = _state.Store.PayloadBytes;
-            if (HasRuns || !PrefersRuns || stateBytes <= Options.Runs!.Sizes.WholeCheckpointBytes)
+            // Old versions do not count. They pass, whereas runs stay, and a scan of runs must step over each of them.
+            var store = _state.Store;
+            stateBytes = store.PayloadBytes;
+            var liveBytes = (double)stateBytes * store.LiveKeys / Math.Max(1, store.Versions);
+            if (HasRuns || !PrefersRuns || liveBytes <= Options.Runs!.Sizes.WholeCheckpointBytes)
                 return false;
         }
 

@@ -40,6 +40,17 @@ public sealed class LargeRangeTests
     }
 
     [Fact]
+    public void Old_versions_do_not_make_a_range_large()
+    {
+        for (var round = 0; round < 12; round++)
+            Put(0, 100);
+
+        _replica.Checkpoint();
+
+        Assert.False(_replica.Replica.HasRuns);
+    }
+
+    [Fact]
     public void A_large_whole_checkpoint_becomes_runs_without_further_writes_wherever_the_power_fails()
     {
         for (var point = 0; ; point++)

@@ -17,8 +17,8 @@ internal sealed record RunSizes
     public int FileBytes { get; init; } = 16 << 20;
 
     /// <summary>
-    /// A replica with more keys and values than this begins runs at its next checkpoint. Otherwise each checkpoint
-    /// would write all of them, a split would copy them, and a restart would load them.
+    /// A replica with more live keys and values than this begins runs at its next checkpoint. Otherwise each
+    /// checkpoint would write all of them, a split would copy them, and a restart would load them.
     /// </summary>
     public long WholeCheckpointBytes { get; init; } = 32 << 20;
 
