@@ -279,9 +279,9 @@ internal sealed partial class RangeReplica : IRunOwner
         lock (Gate)
         {
             // Old versions do not count. They pass, whereas runs stay, and a scan of runs must step over each of them.
-            var store = _state.Store;
-            stateBytes = store.PayloadBytes;
-            var liveBytes = (double)stateBytes * store.LiveKeys / Math.Max(1, store.Versions);
+            var table = _state.Store.Table;
+            stateBytes = _state.Store.PayloadBytes;
+            var liveBytes = (double)stateBytes * table.LiveKeys / Math.Max(1, table.Versions);
             if (HasRuns || !PrefersRuns || liveBytes <= Options.Runs!.Sizes.WholeCheckpointBytes)
                 return false;
         }
