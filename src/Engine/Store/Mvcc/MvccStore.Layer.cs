@@ -43,22 +43,41 @@ internal sealed partial class MvccStore
         SeekWhole(key, at) is var position && IsAt(position, key) ? position.Entry.ToVersion(_slabs) : default;
 
     /// <summary>Fills a span with the versions from a place on, and returns their number.</summary>
-    internal int CopyFrom(ReadOnlySpan<byte> key, Timestamp at, Span<TableRow> into)
+    /// <param name="key">The key of that place.</param>
+    /// <param name="at">Its timestamp.</param>
+    /// <param name="snapshot">It leaves out the versions that newer ones hide at this timestamp; zero for none.</param>
+    /// <param name="into">Gets the versions.</param>
+    internal int CopyFrom(ReadOnlySpan<byte> key, Timestamp at, Timestamp snapshot, Span<TableRow> into)
     {
-        var count = 0;
-        for (var (leaf, index) = SeekWhole(key, at); leaf is not null; (leaf, index) = (leaf.Next, 0))
+        // A search costs about as much as so many steps.
+        const int MaxPassed = 64;
+        var (count, passed, isHidden) = (0, 0, false);
+        var (leaf, index) = SeekWhole(key, at);
+        while (leaf is not null && count < into.Length)
         {
-            for (; index < leaf.Count; index++)
+            if (index >= leaf.Count)
             {
-                if (count == into.Length)
-                    return count;
-                ref var row = ref into[count++];
-                row.Entry = leaf.Entries[index];
-                row.KeyPage = _slabs.Keys.Page(row.Entry.KeyPage);
-                row.ValuePage = _slabs.Values.Page(row.Entry.ValuePage);
-                row.ExpiresAt = row.Entry.ExpiresAt(_slabs);
-                row.ContinuesKey = index > 0 ? leaf.ContinuesKey(_slabs, index) : leaf.ContinuesKeyOfPrevious(_slabs);
+                (leaf, index) = (leaf.Next, 0);
+                continue;
             }
+
+            var continuesKey = index > 0 ? leaf.ContinuesKey(_slabs, index) : leaf.ContinuesKeyOfPrevious(_slabs);
+            if (continuesKey && isHidden)
+            {
+                if (++passed == MaxPassed)
+                    (leaf, index) = _tree.Seek(leaf.Entries[index].Key(_slabs), 0);
+                else
+                    index++;
+                continue;
+            }
+
+            ref var row = ref into[count++];
+            row.Entry = leaf.Entries[index++];
+            row.KeyPage = _slabs.Keys.Page(row.Entry.KeyPage);
+            row.ValuePage = _slabs.Values.Page(row.Entry.ValuePage);
+            row.ExpiresAt = row.Entry.ExpiresAt(_slabs);
+            row.ContinuesKey = continuesKey;
+            (passed, isHidden) = (0, row.Entry.Timestamp <= snapshot.Value);
         }
 
         return count;

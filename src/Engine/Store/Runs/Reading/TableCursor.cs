@@ -20,6 +20,12 @@ internal sealed class TableCursor(MvccStore table, Lock? gate, int firstRows = 4
     private int _index;
     private bool _hasLast;
 
+    /// <summary>
+    /// For a scan at this timestamp, it may leave out the versions that newer ones hide. Otherwise the scan's cost
+    /// would grow with the versions of its keys.
+    /// </summary>
+    public Timestamp Snapshot { get; init; }
+
     public override RowMemory Memory => RowMemory.Table;
 
     public override int Payload => Key.Length + _rows![_index].Entry.ValueLength;
@@ -74,7 +80,7 @@ internal sealed class TableCursor(MvccStore table, Lock? gate, int firstRows = 4
         _used = Math.Max(_used, rows);
         _index = 0;
         lock (_gate)
-            _count = table.CopyFrom(key, at, _rows.AsSpan(0, rows));
+            _count = table.CopyFrom(key, at, Snapshot, _rows.AsSpan(0, rows));
         _hasLast = _count < rows;
         if (_count > 0)
             ShowRow();

@@ -88,7 +88,7 @@ internal sealed class TableWalks(MvccStore table, Lock? gate = null) : IVersionW
     {
         // Behind its last row a scan looks for the resume key.
         var rows = Math.Min(slice.Limit, TableCursor.MostRows) + 1;
-        using var walk = new VersionWalk([new TableCursor(table, _gate, rows)]);
+        using var walk = new VersionWalk([new TableCursor(table, _gate, rows) { Snapshot = slice.At }]);
         return VersionScans.Scan(walk, slice, sink, threshold: Timestamp.Zero, out _);
     }
 
