@@ -50,6 +50,19 @@ internal sealed class LeaderRoutes(
         return remote;
     }
 
+    /// <summary>The other node that a request for a range would try first; null if there is none now.</summary>
+    public string? GuessOther(RangeDescriptor range)
+    {
+        try
+        {
+            return host.FindLeader(range.Id) is null ? finder.Guess(range.Id, range) : null;
+        }
+        catch (GrainDbException)
+        {
+            return null; // the voters are about to elect a leader, and the request will wait for that
+        }
+    }
+
     /// <summary>The failure that the exception of a call to a leader stands for; null if it is unexpected.</summary>
     /// <param name="exception">How the call ended.</param>
     /// <param name="unanswered">The failure if the leader may have got the call.</param>

@@ -43,6 +43,9 @@ internal sealed partial class RangeRouter(
     /// <exception cref="GrainDbException">Most of its voters are in unreachable regions.</exception>
     public IKeyRange Leader(RangeId range) => routes.Find(range, catalog.Find(range));
 
+    /// <inheritdoc cref="LeaderRoutes.GuessOther"/>
+    public string? GuessOtherLeader(RangeDescriptor range) => routes.GuessOther(range);
+
     public ValueTask<Failure?> CloseAsync(RangeId range, TimeSpan timeout, CancellationToken cancellationToken) =>
         RunAsync(RequestKind.Read, _ => Leader(range).CloseAsync(), timeout, cancellationToken);
 
