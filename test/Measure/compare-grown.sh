@@ -5,8 +5,9 @@
 #   dotnet build -c Release && test/Measure/compare-grown.sh [CHORE...]
 #
 # There are ROWS (5000000, a multiple of 100) orders of about 250 bytes, and one index. The application makes 500 calls
-# a second: 75 % gets, 20 % puts that change the indexed field, and 5 % queries of 20 rows by the index. It warms up
-# for WARM (60) seconds, and is then measured alone for SECS (30). That is the chore `quiet`, which always comes first.
+# a second: 75 % gets, 20 % puts that change the indexed field, and 5 % queries of 20 rows by the index. On GrainDb,
+# its first SETTLE (60) seconds after the load are measured, and it then warms up for WARM (60) seconds. On both sides
+# it is then measured alone for SECS (30). That is the chore `quiet`, which always comes first.
 # The others follow as given:
 #
 # count     all rows                                                filter    counts a tenth, without an index
@@ -170,9 +171,13 @@ for side in "${sides[@]}"; do
     "open_$side" "$kept"
     coproc application { exec "$benchmarks" grown "$side" "$connection" "$ROWS" application; }
     application_id=$!
+    if [ "$side" = graindb ] && ((${SETTLE:=60} > 0)); then
+        echo "the first $SETTLE s:"
+        SECS=$SETTLE measure quiet
+    fi
     # A node optimizes a method after 1 000 calls, so the warm-up is faster than the application.
     tell_application 1500
-    sleep "${WARM:-60}"
+    if [ "$side" = graindb ]; then sleep "${WARM:-60}"; else sleep 10; fi
     tell_application ended caught-up warm
     print_application >/dev/null
     measure quiet

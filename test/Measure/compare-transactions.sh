@@ -16,6 +16,7 @@
 # Prints medians of ROUNDS (3) rounds of SECS (4) seconds with 64 tasks, and what one call costs all servers: requests,
 # log records, flushes, messages, allocated KB, work items of the thread pool, and microseconds of processor time.
 # Before that, all cases and sides take turns for WARM (120) seconds.
+# ORDERS (10000) is another number of orders, up to ten million. Puts then overwrite the orders that are read.
 # BASE_PORT (28100), CONFIGURATION (Release), BINARY.
 # SIDES (postgres graindb spread): `spread` has a client at each node. With BEFORE, the program of the last release:
 # `before` is that with its client, `old-nodes` with today's client, and `old-client` is its client on today's nodes.
@@ -33,6 +34,7 @@ declare -A work=([delegate]="delegate many" [busy]="delegate few" [named]="named
     [transfer]="transfer many" [contended]="transfer few" [tpcb]="tpcb -" [local]="delegate whole"
     [reread]="reread reread" [requery]="requery requery" [watched]="watched watched"
     [get]="get orders" [scan]="scan orders" [query]="query orders" [put]="put drafts")
+[ -z "${ORDERS:-}" ] || work[put]="put orders"
 declare -A servers=([postgres]=postgres [graindb]=graindb [spread]=graindb [mixed]=graindb [old-client]=graindb
     [before]=before [old-nodes]=before [one-name]=graindb [resolved]=graindb)
 declare -A port=([graindb]=$base [before]=$((base + 10))) asks answers
@@ -51,7 +53,7 @@ for side in "${sides[@]}"; do [ -n "${servers[$side]:-}" ] || usage; done
 start_client() { # name directory
     local to from
     mkfifo "$scratch/$1".{in,out}
-    "$2/GrainDb.Benchmarks" transaction-loads <"$scratch/$1.in" >"$scratch/$1.out" &
+    "$2/GrainDb.Benchmarks" transaction-loads "${ORDERS:-10000}" <"$scratch/$1.in" >"$scratch/$1.out" &
     exec {to}>"$scratch/$1.in" {from}<"$scratch/$1.out"
     asks[$1]=$to answers[$1]=$from
 }

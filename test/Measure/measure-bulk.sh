@@ -4,6 +4,7 @@
 #   dotnet build -c Release && test/Measure/measure-bulk.sh [WAY...]
 #
 # client    loads, counts, reads and deletes through the .NET client
+# silo      the same in one of three silos that share a process with the caller, without TLS, with the default budget
 # http      the same with JSON over plain HTTP, one request at a time to one node
 # command   graindb import, count, export and delete; their times include the start of the program
 # backup    graindb backup, and restore into a second keyspace
@@ -16,7 +17,7 @@
 # hashed      the same in a keyspace that is partitioned by hash
 #
 # It prints a line for each chore: its seconds, and the processor time of the nodes for a row.
-# BINARY is another release, whose client is then used too. A chore is given up after BOUND (1800) seconds.
+# BINARY is another build or release, whose client is then used too. A chore is given up after BOUND (1800) seconds.
 # MEGABYTES (1024) is a node's budget. BASE_PORT (28300), CONFIGURATION (Release). Needs jq. For Linux.
 # Exit codes: 0 done; 2 wrong use; 3 a chore failed or had the wrong number of rows; any other: it could not go on.
 # shellcheck disable=SC2317 # measure calls functions by their names
@@ -28,7 +29,7 @@ built=bin/${CONFIGURATION:-Release}/net11.0
 program=${BINARY:-$repository/src/Silo/$built/graindb}
 : "${BOUND:=1800}" "${MEGABYTES:=1024}" "${BASE_PORT:=28300}"
 declare -A port=([graindb]=$BASE_PORT)
-all_ways="client http command backup restart"
+all_ways="client silo http command backup restart"
 all_shapes="ascending random hashed tiny large"
 ways=" ${*:-$all_ways} "
 usage() { sed -n '2,/^# shellcheck/{/^# shellcheck/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2 && exit 2; }
@@ -60,6 +61,18 @@ restore() {
 }
 restart() { start_nodes && by_command count count; }
 
+report() { printf '%8d %-9s %-14s %8.2f s %9.2f µs\n' "$rows" "$shape" "$@"; } # name seconds microseconds
+
+measure_silo() {
+    local chore passed seconds cost
+    deadline=$(($(now) + 4000 * BOUND))
+    TMPDIR=$scratch by_benchmarks silo all >"$scratch/result" || status=3
+    while read -r chore passed seconds cost; do
+        report "silo $chore" "$seconds" "$cost"
+        [ "$passed" = "$rows" ] || { echo "FAILED: it had $passed rows" && status=3; }
+    done <"$scratch/result"
+}
+
 measure() { # name command...
     local began before passed seconds
     deadline=$(($(now) + 1000 * BOUND))
@@ -67,7 +80,7 @@ measure() { # name command...
     began=$(now)
     if "${@:2}" >"$scratch/result" 2>"$scratch/errors" && read -r passed seconds <"$scratch/result" &&
         [ "$passed" = "$rows" ]; then
-        printf '%8d %-9s %-14s %8.2f s %9.2f µs\n' "$rows" "$shape" "$1" "${seconds:-$(seconds_since "$began")}" \
+        report "$1" "${seconds:-$(seconds_since "$began")}" \
             "$(awk "BEGIN { print ($(microseconds graindb) - $before) / $rows }")"
     else
         echo "$rows $shape $1 FAILED after $(seconds_since "$began") s: $(cat "$scratch"/{result,errors} | head -n 2)"
@@ -124,6 +137,8 @@ for wanted in $ROWS; do
         [[ $shape != large || $rows -le 50000 ]] || rows=50000
         [ -z "${measured[$rows$shape]:-}" ] || continue
         measured[$rows$shape]=yes
+        [[ ! $ways =~ silo || -n ${BINARY:-} ]] || measure_silo
+        [ "$ways" != " silo " ] || continue
         "$program" init --data "$scratch/graindb" >/dev/null
         export_connection
         start_nodes

@@ -41,9 +41,9 @@ if (args is ["peer-loads", var keys])
 }
 
 // test/Measure/compare-transactions.sh runs this.
-if (args is ["transaction-loads"])
+if (args is ["transaction-loads", var orderCount])
 {
-    await TransactionLoads.RunAsync(Console.In, Console.Out);
+    await new TransactionLoads(int.Parse(orderCount)).RunAsync(Console.In, Console.Out);
     return 0;
 }
 

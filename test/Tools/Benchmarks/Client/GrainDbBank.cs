@@ -66,6 +66,9 @@ internal sealed class GrainDbBank(string connections) : IBank
     public Task PutAsync(string table, Order order) =>
         Any.Keyspace<Order>(table).PutAsync(Order.KeyOf(order.Number), order);
 
+    public Task PutManyAsync(string table, IEnumerable<Order> orders) =>
+        Any.Keyspace<Order>(table).PutManyAsync(orders.Select(order => ((Key)Order.KeyOf(order.Number), order)));
+
     public async Task<Order> GetAsync(string table, int number) =>
         (await Any.Keyspace<Order>(table).GetAsync(Order.KeyOf(number)))!.Value;
 

@@ -22,6 +22,11 @@ internal interface IBank : IDisposable
 
     Task PutAsync(string table, Order order);
 
+    Task PutManyAsync(string table, IEnumerable<Order> orders) =>
+        Parallel.ForEachAsync(orders, new ParallelOptions { MaxDegreeOfParallelism = 64 }, (order, _) =>
+            new(PutAsync(table, order))
+        );
+
     Task<Order> GetAsync(string table, int number);
 
     Task<IReadOnlyList<Order>> ScanAsync(string table, int first, int count);

@@ -7,12 +7,13 @@ namespace GrainDb.Benchmarks.Client;
 /// input asks for a round: client, connection string, work, table, tasks, seconds, and whether it has the table alone.
 /// A failed call, a wrong order or a wrong balance ends the program.
 /// </summary>
-internal static class TransactionLoads
+/// <param name="orders">How many orders there are. It is a multiple of <see cref="OrdersOfQuery"/>.</param>
+internal sealed class TransactionLoads(int orders)
 {
-    private const int Orders = 10_000;
+    private const int RewrittenOrders = 10_000;
     private const int VersionsOfOrder = 12;
     private const int OrdersOfScan = 100;
-    private const int OrdersOfQuery = Orders / Order.Customers;
+    private const int OrdersOfQuery = 20;
 
     private static readonly Dictionary<string, int> Rows = new(StringComparer.Ordinal)
     {
@@ -25,7 +26,9 @@ internal static class TransactionLoads
         ["history"] = 0,
     };
 
-    public static async Task RunAsync(TextReader input, TextWriter output)
+    private int Customers => orders / OrdersOfQuery;
+
+    public async Task RunAsync(TextReader input, TextWriter output)
     {
         var banks = new Dictionary<string, IBank>(StringComparer.Ordinal);
         while (
@@ -59,20 +62,25 @@ internal static class TransactionLoads
     }
 
     /// <summary>Puts have a table of their own, so that the orders which are read keep their versions.</summary>
-    private static async Task<string> FillAsync(IBank bank)
+    private async Task<string> FillAsync(IBank bank)
     {
         foreach (var (name, rows) in Rows)
             await bank.CreateAsync(name, rows);
         await bank.CreateOrdersAsync("orders");
         await bank.CreateOrdersAsync("drafts");
+        await bank.PutManyAsync("orders", Enumerable.Range(0, orders).Select(OrderOf));
         await Parallel.ForAsync(
             0,
-            Orders * VersionsOfOrder,
+            RewrittenOrders * (VersionsOfOrder - 1),
             new ParallelOptions { MaxDegreeOfParallelism = 64 },
-            (i, _) => new(bank.PutAsync("orders", Order.Of(i % Orders)))
+            (i, _) => new(bank.PutAsync("orders", OrderOf(i % RewrittenOrders)))
         );
         return "filled";
     }
+
+    private Order OrderOf(int number) => Order.Of(number) with { Customer = CustomerOf(number) };
+
+    private string CustomerOf(int number) => $"customer-{number % Customers}";
 
     private static async Task<string> IndexAsync(IBank bank, string table)
     {
@@ -80,20 +88,20 @@ internal static class TransactionLoads
         return "indexed";
     }
 
-    private static async Task<int> QueryAsync(IBank bank, string table)
+    private async Task<int> QueryAsync(IBank bank, string table)
     {
-        var first = Random.Shared.Next(Order.Customers);
-        var found = await bank.QueryAsync(table, Order.CustomerOf(first), OrdersOfQuery);
-        if (found.Count != OrdersOfQuery || found[^1].Number != first + Orders - Order.Customers)
-            throw new InvalidOperationException($"the query of {Order.CustomerOf(first)} gave other orders");
+        var first = Random.Shared.Next(Customers);
+        var found = await bank.QueryAsync(table, CustomerOf(first), OrdersOfQuery);
+        if (found.Count != OrdersOfQuery || found[^1].Number != first + orders - Customers)
+            throw new InvalidOperationException($"the query of {CustomerOf(first)} gave other orders");
         return 1;
     }
 
-    private static async Task<int> CallAsync(IBank bank, string work, string table)
+    private async Task<int> CallAsync(IBank bank, string work, string table)
     {
-        var number = Random.Shared.Next(Orders - OrdersOfScan);
+        var number = Random.Shared.Next(orders - OrdersOfScan);
         if (work == "put")
-            await bank.PutAsync(table, Order.Of(number));
+            await bank.PutAsync(table, OrderOf(number));
         else if (
             work == "get"
                 ? (await bank.GetAsync(table, number)).Number != number

@@ -2,13 +2,16 @@ using System.Diagnostics;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using GrainDb.Benchmarks.Client;
+using GrainDb.Benchmarks.Server;
 using GrainDb.Client;
+using GrainDb.Grains.Node;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Benchmarks.Grown;
 
 /// <summary>
-/// Work on all rows of a keyspace, through the client and over plain HTTP. It finds the database as the command does,
-/// by the environment, and uses only what the client of 0.7.0 has too.
+/// Work on all rows of a keyspace, through the client, over plain HTTP and in silos of its own. It finds the database as
+/// the command does, by the environment, and uses only what the client of 0.7.0 has too.
 /// </summary>
 internal static class BulkWays
 {
@@ -24,18 +27,56 @@ internal static class BulkWays
             .Select(place => shape == "random" ? (int)(place * ScatteringPrime % rows) : place);
         return shape switch
         {
-            "tiny" => RunAsync(numbers, number => new Tiny(1_000_000 + number), way, chore),
-            "large" => RunAsync(numbers, number => new Large(number, TextOf(number)), way, chore),
-            _ => RunAsync(numbers, new GrownOrders(rows).Of, way, chore),
+            "tiny" => WithValuesAsync(number => new Tiny(1_000_000 + number)),
+            "large" => WithValuesAsync(number => new Large(number, TextOf(number))),
+            _ => WithValuesAsync(new GrownOrders(rows).Of),
         };
+
+        Task WithValuesAsync<T>(Func<int, T> valueOf)
+        {
+            var all = numbers.Select(number => (Order.KeyOf(number), valueOf(number)));
+            return way == "silo" ? RunInSiloAsync(all, isHashed: shape == "hashed") : RunAsync(all, way, chore);
+        }
     }
 
     /// <summary>Random letters, because a repeated text would compress to nothing.</summary>
     private static string TextOf(int number) => new Random(number).GetString("abcdefghijklmnop", LargeBytes);
 
-    private static async Task RunAsync<T>(IEnumerable<int> numbers, Func<int, T> valueOf, string way, string chore)
+    /// <summary>Runs all chores. Each prints its name, rows and seconds, and the process's µs for a row.</summary>
+    private static async Task RunInSiloAsync<T>(IEnumerable<(string Key, T Value)> rows, bool isHashed)
     {
-        var rows = numbers.Select(number => (Key: Order.KeyOf(number), Value: valueOf(number)));
+        await using var silos = await Silos.StartAsync(_ => { });
+        var silo = silos[Silos.Nodes[0]];
+        using var http = new HttpClient { BaseAddress = new(silo.GetRequiredService<NodeOptions>().HttpEndpoint!) };
+        var settings = new { partitioning = isHashed ? "hash" : "range" };
+        (await http.PutAsJsonAsync($"/v1/keyspaces/{Table}", settings)).EnsureSuccessStatusCode();
+        var table = silo.GetRequiredService<GrainDbClient>().Keyspace<T>(Table);
+        await table.GetAsync(Order.KeyOf(0));
+        foreach (var chore in new[] { "load", "count", "read", "delete" })
+        {
+            var (clock, used) = (Stopwatch.StartNew(), Environment.CpuUsage.TotalTime);
+            var done = await ByClientAsync(table, rows, chore);
+            var cost = (Environment.CpuUsage.TotalTime - used).TotalMicroseconds / done;
+            Console.WriteLine($"{chore} {done} {clock.Elapsed.TotalSeconds:0.00} {cost:0.00}");
+        }
+    }
+
+    private static async Task<long> ByClientAsync<T>(
+        Keyspace<T> table,
+        IEnumerable<(string Key, T Value)> rows,
+        string chore
+    ) =>
+        chore switch
+        {
+            "load" => await table.PutManyAsync(rows.Select(row => ((Key)row.Key, row.Value))),
+            "count" => await table.CountAsync(KeyRange.All),
+            "read" => await table.ScanAsync().LongCountAsync(),
+            "delete" => await table.DeleteRangeAsync(KeyRange.All),
+            _ => throw new ArgumentException($"There is no chore {chore}.", nameof(chore)),
+        };
+
+    private static async Task RunAsync<T>(IEnumerable<(string Key, T Value)> rows, string way, string chore)
+    {
         var endpoints = Variable("ENDPOINT");
         using var client = new GrainDbClient($"{endpoints};Key={Variable("KEY")};CA={Variable("CA")}");
         using var http = Connect(new(endpoints.Split(',')[0]));
@@ -46,10 +87,7 @@ internal static class BulkWays
         var clock = Stopwatch.StartNew();
         var done = (way, chore) switch
         {
-            ("client", "load") => await table.PutManyAsync(rows.Select(row => ((Key)row.Key, row.Value))),
-            ("client", "count") => await table.CountAsync(KeyRange.All),
-            ("client", "read") => await table.ScanAsync().LongCountAsync(),
-            ("client", "delete") => await table.DeleteRangeAsync(KeyRange.All),
+            ("client", _) => await ByClientAsync(table, rows, chore),
             ("http", "load") => await PostAsync(http, rows, perRequest: typeof(T) == typeof(Large) ? 50 : 1_000),
             ("http", "count") => await AddPagesAsync(http, HttpMethod.Get, $"count/{Table}?", "count"),
             ("http", "read") => await AddPagesAsync(http, HttpMethod.Get, $"kv/{Table}?limit=4000&", "items"),

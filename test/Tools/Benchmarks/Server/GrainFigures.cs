@@ -1,12 +1,8 @@
 using System.Diagnostics;
-using System.Net;
 using GrainDb.Client;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Nodes;
-using GrainDb.Server;
-using GrainDb.Support;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace GrainDb.Benchmarks.Server;
 
@@ -25,20 +21,15 @@ internal static class GrainFigures
     private const int Rounds = 15;
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(200);
-    private static readonly string[] Nodes = ["a", "b", "c"];
     private static readonly string[] Keys = [.. Enumerable.Range(0, Readers).Select(reader => $"key-{reader}")];
 
     public static async Task RunAsync(TextWriter output)
     {
-        using var data = new TemporaryDirectory();
-        var primary = new IPEndPoint(IPAddress.Loopback, TestPorts.Take());
-        var silos = Nodes.ToDictionary(name => name, name => Build(name, data.Path, primary));
-        foreach (var name in Nodes)
-            await silos[name].StartAsync();
-        await Task.WhenAll(
-            silos.Values.Select(silo => silo.Services.GetRequiredService<LocalDatabase>().WaitUntilReadyAsync())
+        // All keys keep one leader.
+        await using var silos = await Silos.StartAsync(node =>
+            (node.SplitAboveCores, node.BalanceAfter) = (0, TimeSpan.FromHours(1))
         );
-        var first = silos[Nodes[0]].Services;
+        var first = silos[Silos.Nodes[0]];
         await Task.WhenAll(
             Keys.Select(key =>
                 first.GetRequiredService<GrainDbClient>().Keyspace("default").PutAsync(key, new byte[ValueBytes])
@@ -46,49 +37,22 @@ internal static class GrainFigures
         );
 
         output.WriteLine(
-            $"{Nodes.Length} silos, {Readers} readers, values of {ValueBytes} bytes, "
+            $"{Silos.Nodes.Length} silos, {Readers} readers, values of {ValueBytes} bytes, "
                 + $"medians of {Rounds} rounds of {Round.TotalMilliseconds} ms"
         );
         var leader = await FindLeaderAsync(first);
         output.WriteLine("at the silo that leads the range:");
-        await CompareAsync(silos[leader].Services, output);
+        await CompareAsync(silos[leader], output);
         output.WriteLine("at another silo:");
-        await CompareAsync(silos[Nodes.First(name => name != leader)].Services, output);
+        await CompareAsync(silos[Silos.Nodes.First(name => name != leader)], output);
         if (await FindLeaderAsync(first) != leader)
             output.WriteLine("the leader has changed, so these figures are void");
-
-        foreach (var name in Enumerable.Reverse(Nodes)) // the first silo has the membership table
-        {
-            await silos[name].StopAsync();
-            silos[name].Dispose();
-        }
-    }
-
-    private static IHost Build(string name, string directory, IPEndPoint primary)
-    {
-        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
-        builder.UseOrleans(silo =>
-            silo.UseLocalhostClustering(name == Nodes[0] ? primary.Port : TestPorts.Take(), gatewayPort: 0, primary)
-                .AddGrainDb(options =>
-                {
-                    (options.Node, options.DataDirectory, options.Bootstrap, options.HttpPort) = (
-                        name,
-                        directory,
-                        Nodes,
-                        TestPorts.Take()
-                    );
-                    // All keys keep one leader.
-                    options.ConfigureNode = (node, _) =>
-                        (node.SplitAboveCores, node.BalanceAfter) = (0, TimeSpan.FromHours(1));
-                })
-        );
-        return builder.Build();
     }
 
     private static async Task<string> FindLeaderAsync(IServiceProvider node) =>
         (
             await node.GetRequiredService<IClusterView>()
-                .LocateAsync("default", "key"u8.ToArray(), Nodes.Length, CancellationToken.None)
+                .LocateAsync("default", "key"u8.ToArray(), Silos.Nodes.Length, CancellationToken.None)
         ).Leader
         ?? throw new InvalidOperationException("the range has no leader");
 
