@@ -91,11 +91,23 @@ public sealed record RangeChanges
 
     /// <summary>
     /// Whether the caller can use only a few changes. If a large deletion is among them, the leader spares itself the
-    /// walk, and answers without changes and without progress. Nodes of 0.7.0 ignore it.
+    /// walk, and answers without changes and without progress. It also reads no run for
+    /// <see cref="RangeChange.Previous"/>, which can therefore be missing. Nodes of 0.7.0 ignore it.
     /// </summary>
     [Id(15)]
     public bool WantsFew { get; init; }
+
+    /// <summary>
+    /// Further ranges that the called node probably leads, and that get the same request; null for none. Nodes of 0.7.0
+    /// ignore it.
+    /// </summary>
+    [Id(16)]
+    public AskedRange[]? Others { get; init; }
 }
+
+/// <summary>A range, and the generation of its descriptor that the caller used.</summary>
+[GenerateSerializer, Immutable, Alias("graindb.asked-range")]
+public readonly record struct AskedRange([property: Id(0)] RangeId Range, [property: Id(1)] long Generation);
 
 /// <summary>One committed version, or the expiry of one.</summary>
 /// <param name="Key">The routing key.</param>
@@ -171,6 +183,13 @@ public sealed record RangeChangesResult : IFailable<RangeChangesResult>
     /// <summary>Null unless it was asked for, and <see cref="Resolved"/> has reached its later timestamp.</summary>
     [Id(5)]
     public DifferencePage? Difference { get; init; }
+
+    /// <summary>
+    /// The answers of <see cref="RangeChanges.Others"/>, in their order. A range has null if the node does not lead it,
+    /// or if its answer exceeds <see cref="RangeChanges.MaxBytes"/>. The array is null if no such range was asked.
+    /// </summary>
+    [Id(6)]
+    public RangeChangesResult?[]? Others { get; init; }
 
     /// <summary>A request that failed.</summary>
     public static RangeChangesResult Failed(Failure failure) => new() { Failure = failure };

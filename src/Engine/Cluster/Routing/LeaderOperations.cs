@@ -23,8 +23,10 @@ internal abstract class LeaderOperations : IKeyRange
     public ValueTask<HistoryResult> HistoryAsync(RangeHistory request) =>
         AskAsync(request, static (leader, asked) => leader.HistoryAsync(asked));
 
-    public virtual ValueTask<RangeChangesResult> ChangesAsync(RangeChanges request, CancellationToken cancellationToken) =>
-        AskAsync(request, (leader, asked) => leader.ChangesAsync(asked, cancellationToken));
+    public virtual ValueTask<RangeChangesResult> ChangesAsync(
+        RangeChanges request,
+        CancellationToken cancellationToken
+    ) => AskAsync(request, (leader, asked) => leader.ChangesAsync(asked, cancellationToken));
 
     public ValueTask<ExportPage> ExportAsync(RangeExport request) =>
         AskAsync(request, static (leader, asked) => leader.ExportAsync(asked));

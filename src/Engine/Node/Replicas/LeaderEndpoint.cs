@@ -1,6 +1,7 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;
+using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 
@@ -33,6 +34,15 @@ internal class LeaderEndpoint(
     public Task<bool> CampaignAsync(ElectionReason reason) =>
         _campaign is { IsCompleted: false } ? _campaign : _campaign = RunCampaignAsync(reason);
 
+    /// <summary>Also asks this node's leaders of <see cref="RangeChanges.Others"/>.</summary>
+    public override ValueTask<RangeChangesResult> ChangesAsync(
+        RangeChanges request,
+        CancellationToken cancellationToken
+    ) =>
+        request.Others is null
+            ? base.ChangesAsync(request, cancellationToken)
+            : AskAllForChangesAsync(request, cancellationToken);
+
     /// <remarks>Most calls find a leader at once, and then need nothing of their own.</remarks>
     protected override ValueTask<TResult> AskAsync<TRequest, TResult>(
         TRequest request,
@@ -56,6 +66,25 @@ internal class LeaderEndpoint(
         return await FindLeaderAsync() is { } leader
             ? await ask(leader, Deduct(request, time.GetElapsedTime(began)))
             : TResult.Failed(NoLeaderFailure());
+    }
+
+    private async ValueTask<RangeChangesResult> AskAllForChangesAsync(
+        RangeChanges request,
+        CancellationToken cancellationToken
+    )
+    {
+        var others = Task.WhenAll(request.Others!.Select(AskOtherAsync));
+        var own = await base.ChangesAsync(request, cancellationToken);
+        return own with { Others = await others };
+
+        // One commit can exceed the limit of an answer, and many such answers would exceed that of a message.
+        async Task<RangeChangesResult?> AskOtherAsync(AskedRange other)
+        {
+            if (host.FindLeader(other.Range) is not { } leader)
+                return null;
+            var answer = await leader.ChangesAsync(request with { Generation = other.Generation }, cancellationToken);
+            return answer.Changes.Sum(change => (long)change.Bytes) <= request.MaxBytes ? answer : null;
+        }
     }
 
     private async Task<bool> RunCampaignAsync(ElectionReason reason)

@@ -135,7 +135,7 @@ internal sealed class RangeChangeFeed
                     var changes = selection.ToList();
                     return
                         (
-                            await _walks.FindPreviousAsync(changes, selection.After)
+                            (request.WantsFew ? null : await _walks.FindPreviousAsync(changes, selection.After))
                             ?? await _leadership.ConfirmReadAsync(selection.UpTo)
                         )
                             is { } unconfirmed

@@ -42,6 +42,9 @@ internal sealed record IndexContext(
     /// <summary>Whether all ranges compute differences. Those of 0.7.0 do not.</summary>
     public bool HasDifferences => Catalog.Current!.AllNodesKnow(NodeRow.FormatOf080) && !IndexFaults.NoDifferences;
 
+    /// <summary>Whether one call can ask several ranges for their changes. Nodes of 0.7.0 answer for one.</summary>
+    public bool MayAskRangesTogether => Catalog.Current!.AllNodesKnow(NodeRow.FormatOf080);
+
     /// <summary>Asks the indexer, at the leader of the index's first range.</summary>
     public ValueTask<IndexProgress> AskAsync(
         CatalogIndex index,

@@ -32,6 +32,12 @@ internal static class IndexFaults
         NoWait = new(),
         // A query takes keys for unchanged although their range has an intent.
         QuietPastIntent = new(),
+        // A query answers with what it has read early, before its round has ended.
+        AnswersBeforeRound = new(),
+        // A page that was read early keeps the rows that its round reports as changed.
+        KeepsChangedRows = new(),
+        // A page that was read early counts after an answer of the indexer, if the entries are the same.
+        ComparesOnlyEntries = new(),
         // A query does not wait for the entries of a changed value that meets it.
         IgnoresLaterMatches = new();
 

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
@@ -156,9 +157,9 @@ internal sealed class IndexFeed
             Feed = Guid.Empty,
             WantsFew = true,
         };
-        var answers = await Task.WhenAll(
-            Ranges.Select(range => AskAsync(range, request, timeout, CancellationToken.None))
-        );
+        var budget = new TimeBudget(_context.Time, timeout);
+        var groups = await Task.WhenAll(GroupByNode().Select(group => AskTogetherAsync(group, request, budget)));
+        var answers = groups.SelectMany(group => group).ToArray();
         if (Array.Exists(answers, each => !each.HadNoIntents && !IndexFaults.QuietPastIntent))
             return null;
         if (Array.Exists(answers, each => each is { Changes.Count: > 0, IsWhole: false }))
@@ -168,6 +169,48 @@ internal sealed class IndexFeed
         var present = Timestamp.Later(after, answers.Min(each => each.Resolved));
         var changes = answers.SelectMany(each => each.Changes).ToList();
         return changes.Exists(change => change.Version > present) ? null : (changes, present);
+    }
+
+    /// <summary>
+    /// Groups the ranges that another node seems to lead. Each other range is a group of its own. Those come last, so
+    /// that the calls are on their way while this node asks its own leaders.
+    /// </summary>
+    private List<RangeDescriptor[]> GroupByNode()
+    {
+        var mayGroup = Ranges.Length > 1 && _context.MayAskRangesTogether;
+        var byNode = Ranges.ToLookup(
+            range => mayGroup ? _context.Router.GuessOtherLeader(range) : null,
+            StringComparer.Ordinal
+        );
+        return
+        [
+            .. byNode.Where(group => group.Key is not null).Select(group => group.ToArray()),
+            .. byNode[null].Chunk(1),
+        ];
+    }
+
+    /// <summary>
+    /// Asks the leader of the first range, which asks the others on its node. A range for which that brings no answer
+    /// gets a call of its own, because the router knows what to do after each failure.
+    /// </summary>
+    private async Task<RangeChangesResult[]> AskTogetherAsync(
+        RangeDescriptor[] ranges,
+        RangeChanges request,
+        TimeBudget budget
+    )
+    {
+        if (ranges is [var only])
+            return [await AskAsync(only, request, budget.Left, CancellationToken.None)];
+        var others = ranges[1..];
+        var named = Array.ConvertAll(others, range => new AskedRange(range.Id, range.Generation));
+        var first = await AskAsync(ranges[0], request with { Others = named }, budget.Left, CancellationToken.None);
+        var rest = others.Select(
+            (range, place) =>
+                first.Others?[place] is { Failure: null } answer
+                    ? Task.FromResult(answer)
+                    : AskAsync(range, request, budget.Left, CancellationToken.None)
+        );
+        return [first, .. await Task.WhenAll(rest)];
     }
 
     private Task<RangeChangesResult> AskAsync(

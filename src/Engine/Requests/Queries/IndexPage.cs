@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Queries;
 
 /// <summary>
 /// One page of a query by an index. It scans entries, reads their keys, and keeps the rows that have that position and
-/// meet the whole query.
+/// meet the whole query. It can begin before its snapshot is known (<see cref="BeginEarly"/>).
 /// </summary>
 internal sealed class IndexPage(
     ParsedQuery query,
@@ -24,9 +24,13 @@ internal sealed class IndexPage(
     private static readonly TimeSpan SettledAge = TimeSpan.FromSeconds(5);
 
     private readonly QueryRequest _request = query.Request;
-    private readonly IndexProgress _progress = snapshot.Progress;
     private readonly Digest? _digest = plan.IsOrdered ? null : Digest.Of(query.Filter);
     private readonly List<ScanItem> _items = [];
+    private IndexSnapshot _snapshot = snapshot;
+    private TimeBudget _budget = budget;
+
+    /// <summary>Gives the resume key behind what was read early; null once the page has gone on from there.</summary>
+    private Task<byte[]?>? _early;
     private int _scans,
         _examined,
         _matched,
@@ -37,6 +41,8 @@ internal sealed class IndexPage(
 
     /// <summary>Whether the page has room and time for more, so that only its misses can have ended it.</summary>
     public bool CanGoOn => !IsFull && _examined < MaxEntries && !IsLate;
+
+    private IndexProgress Progress => _snapshot.Progress;
 
     private EntryScan Entries => field ??= NewScan(isReverse: plan.Order is { IsDescending: true });
 
@@ -60,7 +66,43 @@ internal sealed class IndexPage(
 
     private bool IsFull => _hasRefused || _items.Count >= _request.Limit || _bytes >= KeyLimits.MaxScanPageBytes;
 
-    private bool IsLate => budget.Elapsed >= budget.Left;
+    private bool IsLate => _budget.Elapsed >= _budget.Left;
+
+    /// <summary>
+    /// Begins to read at a snapshot that may lack acknowledged writes. Its rows count only after <see cref="MoveTo"/>.
+    /// </summary>
+    /// <param name="from">As for the first call of <see cref="ReadAsync"/>.</param>
+    /// <returns>False if the page is a count, a sum or a part of a sort, from which no key could be dropped.</returns>
+    public bool BeginEarly(byte[]? from)
+    {
+        if (!KeepsRows)
+            return false;
+
+        // The read may be in vain, and an ordered page may take another way after so many misses.
+        _maxMisses = context.MissesBeforeChange;
+        _early = ReadAllSourcesAsync(from).AsTask();
+        _early.Abandon();
+        return true;
+    }
+
+    /// <summary>Waits for the early read, and returns whether it has succeeded.</summary>
+    public async ValueTask<bool> EndEarlyAsync()
+    {
+        await _early!.Quietly();
+        return _early!.IsCompletedSuccessfully;
+    }
+
+    /// <summary>Drops the rows of an early read that have changed up to a later snapshot, and goes on there.</summary>
+    /// <param name="later">The snapshot that has this page as its <see cref="IndexSnapshot.EarlyPage"/>.</param>
+    /// <param name="time">For the rest of the page.</param>
+    public IndexPage MoveTo(IndexSnapshot later, TimeBudget time)
+    {
+        _snapshot = later;
+        _budget = time;
+        _matched -= _items.RemoveAll(row => later.Later.Contains(row.Key) && !IndexFaults.KeepsChangedRows);
+        _bytes = _items.Sum(row => row.Key.Length + row.Value.Length);
+        return this;
+    }
 
     /// <param name="from">The resume key of the previous page; null on the first.</param>
     /// <param name="maxMisses">
@@ -70,11 +112,10 @@ internal sealed class IndexPage(
     public async Task<QueryResult> ReadAsync(byte[]? from, int maxMisses = int.MaxValue)
     {
         _maxMisses = maxMisses;
-        byte[]? resume = null;
-        foreach (var sources in plan.IsOrdered && query.Order[0].IsDescending ? plan.Sources.Reverse() : plan.Sources)
-            resume ??= plan.Order is { IsMixed: true } mixed
-                ? await ReadGroupsAsync(mixed, sources, from)
-                : await ReadSourcesAsync(from is null ? sources : Entries.RestOf(sources, from));
+        var resume = _early is null ? await ReadAllSourcesAsync(from) : await _early;
+        if (_early is not null && resume is not null && !IsFull)
+            resume = await ReadAllSourcesAsync(resume);
+        _early = null;
 
         // The reads may have refreshed the view, and reached the ranges of another history.
         if (plan.Index.FindEntries(context.Catalog.Current!) is null)
@@ -83,22 +124,33 @@ internal sealed class IndexPage(
         {
             Items = _items,
             Digest = _digest?.ToRows(),
-            ReadTimestamp = _progress.Done,
+            ReadTimestamp = Progress.Done,
             Figures = new(_examined, _examined, _matched),
             Staleness =
                 _request.Consistency.Level == ReadLevel.Linearizable
                     ? null
-                    : FollowerReader.AgeOf(_progress.Done, context.Clock),
+                    : FollowerReader.AgeOf(Progress.Done, context.Clock),
         };
         return new(
             page,
-            resume is null ? null : new(_progress.Done, resume, plan.Index.Id, _progress.EntriesAt),
+            resume is null ? null : new(Progress.Done, resume, plan.Index.Id, Progress.EntriesAt),
             plan.Index.Definition.Name
         )
         {
             HeadLength = plan.Order?.HeadLength ?? 0,
             MayHaveCutTexts = _mayHaveCutTexts,
         };
+    }
+
+    /// <returns>The resume key; null at the end of the entries.</returns>
+    private async ValueTask<byte[]?> ReadAllSourcesAsync(byte[]? from)
+    {
+        byte[]? resume = null;
+        foreach (var sources in plan.IsOrdered && query.Order[0].IsDescending ? plan.Sources.Reverse() : plan.Sources)
+            resume ??= plan.Order is { IsMixed: true } mixed
+                ? await ReadGroupsAsync(mixed, sources, from)
+                : await ReadSourcesAsync(from is null ? sources : Entries.RestOf(sources, from));
+        return resume;
     }
 
     /// <returns>The resume key if the page ends in these sources, else null.</returns>
@@ -164,10 +216,10 @@ internal sealed class IndexPage(
                 plan.Index.Entries,
                 scan with
                 {
-                    AsOf = _progress.EntriesAt,
+                    AsOf = Progress.EntriesAt,
                 },
                 query.Nearest,
-                budget.Left,
+                _budget.Left,
                 cancellationToken
             )
         );
@@ -175,7 +227,7 @@ internal sealed class IndexPage(
     /// <returns>The resume key if the page ends among these entries, else null.</returns>
     private async ValueTask<byte[]?> ExamineAsync(List<FoundEntry> entries)
     {
-        var at = Timestamp.Later(_progress.UnchangedSince, _progress.Done.Add(-SettledAge));
+        var at = Timestamp.Later(Progress.UnchangedSince, Progress.Done.Add(-SettledAge));
         ScanItem?[] rows = [];
         for (int next = 0, row = 0; next < entries.Count; next++, _examined++)
         {
@@ -192,7 +244,7 @@ internal sealed class IndexPage(
                     keys,
                     at,
                     query.Nearest,
-                    budget.Left,
+                    _budget.Left,
                     cancellationToken
                 );
                 row = 0;
@@ -212,7 +264,7 @@ internal sealed class IndexPage(
     private bool IsAsked(FoundEntry entry) =>
         entry.Key.Span.StartsWith(_request.Prefix)
         && entry.Key.Span.EndsWith(_request.Suffix)
-        && !snapshot.Later.Contains(entry.Key);
+        && !_snapshot.Later.Contains(entry.Key);
 
     /// <summary>Only valid JSON has entries, so the value needs no validation.</summary>
     private void Examine(FoundEntry entry, ScanItem? found)

@@ -34,9 +34,17 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
     }
 
     /// <summary>Returns the snapshots to read, or why the index cannot serve.</summary>
+    /// <param name="index">The index.</param>
+    /// <param name="query">The query.</param>
+    /// <param name="readEarly">
+    /// Begins to read at the snapshots of the last round while the next one runs. It returns null if it does not.
+    /// </param>
+    /// <param name="budget">The time to wait.</param>
+    /// <param name="cancellationToken">The caller gave up.</param>
     public async Task<IndexSnapshot> WaitAsync(
         CatalogIndex index,
         ParsedQuery query,
+        Func<IndexSnapshot, IndexPage?> readEarly,
         TimeBudget budget,
         CancellationToken cancellationToken
     )
@@ -55,22 +63,32 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
             return new(IndexProgress.Failed(index.NotReady("its nearest replica is too old, and fallback is none")));
 
         var rounds = _rounds.GetValue(index, key => new(key, context, coordination));
-        var round = await InTimeAsync(rounds.NextAsync(needsIndexer: false));
-        var mayMatch = round?.Later.MayMatch(query) == true;
-        if (mayMatch)
-        {
+        var next = rounds.NextAsync(needsIndexer: false);
+        var earlier =
+            !next.IsCompleted && rounds.Extensible is { } known && !known.Later.MayMatch(query) ? known : null;
+        var earlyPage = earlier is null ? null : readEarly(new(earlier.Progress) { Later = earlier.Later });
+        var round = earlyPage is not null && IndexFaults.AnswersBeforeRound ? earlier : await InTimeAsync(next);
+        if (round is not null && MayMatch(round))
             round = await InTimeAsync(rounds.NextAsync(needsIndexer: true));
-            mayMatch = round?.Later.MayMatch(query) == true; // another round may have served that wish
-        }
+        else if (round is not null && round.Progress.Shows(Timestamp.Later(round.Present, consistency.Seen)))
+            return new(round.Progress) { Later = round.Later, EarlyPage = ExtendsEarlier(round) ? earlyPage : null };
 
-        if (round is not var (present, progress, later))
+        if (round is null)
             return new(IndexProgress.Failed(index.NotReady("its indexer does not answer in time")));
+        var (present, progress, later, _) = round;
         present = Timestamp.Later(present, consistency.Seen);
-        if (progress.Shows(present) && !mayMatch)
+
+        // An earlier round may have served the wish for the indexer, so that this one has later changes again.
+        if (progress.Shows(present) && !MayMatch(round))
             return new(progress) { Later = later };
         if (!later.IsEmpty || (progress is not { Failure: null, IsBuilt: false } && !budget.IsOver))
             progress = await context.AskAsync(index, present, budget.Left, cancellationToken);
         return new(Judge(index, progress, present));
+
+        bool ExtendsEarlier(PresentRound ended) => earlier is not null && ended.Extends(earlier);
+
+        bool MayMatch(PresentRound ended) =>
+            ended.Later.MayMatch(query, after: ExtendsEarlier(ended) ? earlier!.Present : Timestamp.Zero);
 
         async Task<PresentRound?> InTimeAsync(Task<PresentRound> shared)
         {
@@ -129,4 +147,10 @@ internal sealed record IndexSnapshot(IndexProgress Progress)
 {
     /// <summary>The keys whose entries are outdated. None of them meets the query.</summary>
     public LaterChanges Later { get; init; } = LaterChanges.None;
+
+    /// <summary>
+    /// A page that has begun to read the same entries at an earlier snapshot of the keys; null if there is none. Of its
+    /// keys, only those in <see cref="Later"/> have changed since.
+    /// </summary>
+    public IndexPage? EarlyPage { get; init; }
 }

@@ -57,7 +57,7 @@ internal sealed class QueryPage(
         {
             if (Load == SortLoad.TooManyMatches && Sorts(plan))
                 continue;
-            var snapshot = await WaitForAsync(plan.Index, half);
+            var snapshot = await WaitForAsync(plan, half);
             if (snapshot.Progress.Failure is { } failure)
                 _refused ??= (plan.Index, failure);
             else if (plan.NeedsWideIndex && !snapshot.Progress.IsWide)
@@ -117,7 +117,7 @@ internal sealed class QueryPage(
             {
                 LenientMarks = from.LenientMarks ?? 0,
             };
-            var snapshot = isInPresent ? await WaitForAsync(plan.Index, Share(2)) : new(row.At(from.EntriesAt));
+            var snapshot = isInPresent ? await WaitForAsync(plan, Share(2)) : new(row.At(from.EntriesAt));
             snapshot.Progress.OrThrow();
             if (LacksLenientEntries(snapshot))
                 throw new GrainDbException(plan.Index.NotReady("this node has not seen the end of its widening yet"));
@@ -129,13 +129,30 @@ internal sealed class QueryPage(
         }
     }
 
-    private async Task<IndexSnapshot> WaitForAsync(CatalogIndex index, TimeBudget time)
+    private async Task<IndexSnapshot> WaitForAsync(IndexPlan plan, TimeBudget time)
     {
         var since = context.Time.GetTimestamp();
-        var snapshot = await waits.WaitAsync(index, _query, time, cancellationToken);
+        var snapshot = await waits.WaitAsync(plan.Index, _query, ReadEarly, time, cancellationToken);
         IndexWait += context.Time.GetElapsedTime(since);
-        return snapshot;
+        return snapshot.EarlyPage is null || await snapshot.EarlyPage.EndEarlyAsync()
+            ? snapshot
+            : snapshot with
+            {
+                EarlyPage = null,
+            };
+
+        // If this read fails, the page is read again, and after that perhaps by a scan. So it gets little of the time.
+        IndexPage? ReadEarly(IndexSnapshot earlier)
+        {
+            if (Sorts(plan) || LacksLenientEntries(earlier))
+                return null;
+            var page = PageOf(plan.With(earlier.Progress.LenientMarks), earlier, new(context.Time, time.Left / 2));
+            return page.BeginEarly(_request.From?.ResumeKey) ? page : null;
+        }
     }
+
+    private IndexPage PageOf(IndexPlan plan, IndexSnapshot snapshot, TimeBudget time) =>
+        snapshot.EarlyPage?.MoveTo(snapshot, time) ?? new(_query, plan, snapshot, context, time, cancellationToken);
 
     private bool LacksLenientEntries(IndexSnapshot snapshot) =>
         _query.IsLenient && !snapshot.Progress.IsLenient && !IndexFaults.LenientTooEarly;
@@ -158,7 +175,7 @@ internal sealed class QueryPage(
                 return await ByIndexAsync(plan, snapshot, Share(2), hasOtherWay: otherPlans is not []);
             plan = plan.With(snapshot.Progress.LenientMarks);
             var page = await new OrderedSearch(_query, plan, context, budget, cancellationToken).ReadAsync(
-                new(_query, plan, snapshot, context, Share(2), cancellationToken),
+                PageOf(plan, snapshot, Share(2)),
                 otherPlans,
                 map.Keyspace.Partitioning,
                 TryInPlaceOfOrderedAsync
@@ -181,7 +198,7 @@ internal sealed class QueryPage(
         {
             if (plan is null)
                 return await SortAsync(from => ScanAsync(from, time), time, hasOtherWay: true);
-            var snapshot = await WaitForAsync(plan.Index, Share(8));
+            var snapshot = await WaitForAsync(plan, Share(8));
             var hasEntries = (snapshot.Progress.IsWide || !plan.NeedsWideIndex) && !LacksLenientEntries(snapshot);
             return snapshot.Progress.Failure is null && hasEntries
                 ? await ByIndexAsync(plan, snapshot, time, hasOtherWay: true)
@@ -205,9 +222,7 @@ internal sealed class QueryPage(
         return page is null ? null : WithSnapshot(page, plan, snapshot);
 
         Task<QueryResult> ReadAsync(QueryPosition? from) =>
-            new IndexPage(_query, plan, snapshot, context, new(context.Time, time.Left), cancellationToken).ReadAsync(
-                from?.ResumeKey
-            );
+            PageOf(plan, snapshot, new(context.Time, time.Left)).ReadAsync(from?.ResumeKey);
     }
 
     private static QueryResult WithSnapshot(QueryResult page, IndexPlan plan, IndexSnapshot snapshot) =>
