@@ -55,7 +55,13 @@ internal static class ScanAnswers
     }
 
     /// <summary>Writes one row. A transaction's own write has no version yet.</summary>
-    public static void WriteItem(Utf8JsonWriter writer, ScanItem item, bool keysOnly, bool exact)
+    public static void WriteItem(Utf8JsonWriter writer, in ScanItem item, bool keysOnly, bool exact)
+    {
+        if (!PlainRow.TryWrite(writer, item, keysOnly, exact))
+            WriteByMembers(writer, item, keysOnly, exact);
+    }
+
+    internal static void WriteByMembers(Utf8JsonWriter writer, in ScanItem item, bool keysOnly, bool exact)
     {
         writer.WriteStartObject();
         JsonValues.WriteKey(writer, item.Key.Span);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
@@ -33,18 +34,19 @@ internal sealed record ScanCursor(ulong QueryHash, Timestamp ReadTimestamp, byte
     /// <summary>Hashes a query without its limit, which can differ between pages.</summary>
     public static ulong Hash(string keyspace, ScanQuery query)
     {
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        Append(hash, Encoding.UTF8.GetBytes(keyspace));
-        Append(hash, query.Start.Span);
-        Append(hash, query.End.GetValueOrDefault().Span);
+        // One call of the hash function, because each call goes to the system's library and costs more than hashing.
+        using var fields = new PooledBuffer();
+        Append(fields, Encoding.UTF8.GetBytes(keyspace));
+        Append(fields, query.Start.Span);
+        Append(fields, query.End.GetValueOrDefault().Span);
         Span<byte> rest = stackalloc byte[11];
         rest[0] = query.End is null ? (byte)1 : (byte)0;
         rest[1] = query.Reverse ? (byte)1 : (byte)0;
         rest[2] = query.KeysOnly ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteUInt64BigEndian(rest[3..], query.AsOf.Value);
-        hash.AppendData(rest);
+        fields.Write(rest);
         Span<byte> digest = stackalloc byte[SHA256.HashSizeInBytes];
-        hash.GetHashAndReset(digest);
+        SHA256.HashData(fields.Written.Span, digest);
         return BinaryPrimitives.ReadUInt64BigEndian(digest);
     }
 
@@ -93,13 +95,13 @@ internal sealed record ScanCursor(ulong QueryHash, Timestamp ReadTimestamp, byte
 
     public override int GetHashCode() => HashCode.Combine(QueryHash, ReadTimestamp, ResumeKey.Length);
 
-    private static void Append(IncrementalHash hash, ReadOnlySpan<byte> bytes)
+    private static void Append(PooledBuffer fields, ReadOnlySpan<byte> bytes)
     {
         // Add the length first, so that moving a byte from one field to the next changes the hash.
         Span<byte> length = stackalloc byte[4];
         BinaryPrimitives.WriteInt32BigEndian(length, bytes.Length);
-        hash.AppendData(length);
-        hash.AppendData(bytes);
+        fields.Write(length);
+        fields.Write(bytes);
     }
 
     public static GrainDbException Malformed() =>

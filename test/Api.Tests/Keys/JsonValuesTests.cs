@@ -3,6 +3,7 @@ using System.Buffers.Text;
 using System.Text;
 using System.Text.Json;
 using CsCheck;
+using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keys;
 
@@ -107,6 +108,50 @@ public sealed class JsonValuesTests
                     && (Array.IndexOf(key, (byte)0) >= 0 || text.GetString() is "." or "..");
                 return back.AsSpan().SequenceEqual(key) && item.EnumerateObject().Count() == (hasBoth ? 2 : 1);
             });
+
+    [Fact]
+    public void A_row_in_one_piece_has_the_bytes_of_one_that_is_written_by_members()
+    {
+        var bytes = Gen.OneOf(
+            Gen.Byte[(byte)'a', (byte)'z'].Array[1, 40],
+            Gen.Byte[0, 130].Array[0, 3],
+            Gen.Int[15_900, 16_400].Select(length => Enumerable.Repeat((byte)'7', length).ToArray()),
+            Gen.OneOf(".", "..", "{\"é\":\"\\n\"}", "[1,\n2]", "[1,\r2]", " 1 ", "{", "<&'+>")
+                .Select(text => Encoding.UTF8.GetBytes(text))
+        );
+        var types = Gen.OneOf("", "é", MediaType.Json, "a/b+json", "a/b; c=\"d\"", $"a/{new string('b', 253)}");
+        var plain = 0;
+
+        Gen.Select(bytes, bytes, types, Gen.Int[0, 9], Gen.Bool, Gen.Bool)
+            .Sample(
+                (key, value, type, extra, keysOnly, exact) =>
+                {
+                    var item = new ScanItem(key, new Timestamp(extra == 0 ? 0 : 0xABCUL), type, value)
+                    {
+                        ExpiresAt = new Timestamp(extra == 1 ? 1UL << 50 : 0),
+                        LeaseDigest = extra == 2 ? "digest" : null,
+                    };
+                    if (PlainRow.TryWrite(new(Stream.Null), item, keysOnly, exact))
+                        Interlocked.Increment(ref plain);
+                    Assert.Equal(
+                        Twice(writer => ScanAnswers.WriteByMembers(writer, item, keysOnly, exact)),
+                        Twice(writer => ScanAnswers.WriteItem(writer, item, keysOnly, exact))
+                    );
+                },
+                iter: 3_000
+            );
+
+        Assert.InRange(plain, 300, 2_700);
+
+        static byte[] Twice(Action<Utf8JsonWriter> write) =>
+            Serialize(writer =>
+            {
+                writer.WriteStartArray("items"u8);
+                write(writer);
+                write(writer);
+                writer.WriteEndArray();
+            });
+    }
 
     private static JsonElement Write(string contentType, byte[] value) =>
         JsonElement.Parse(Serialize(contentType, value));
