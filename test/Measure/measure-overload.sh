@@ -6,6 +6,7 @@
 # WORK      put of about 250 bytes, or query that reads 1 000 rows by an index and returns 20
 # CALLER    client  GrainDb.Client                        http    plain HTTP to any node, as through a load balancer
 #           leader  plain HTTP to the leader              burst   the client with 100 000 calls at once
+#           http2   as http, but over HTTP/2              leader2 as leader, but over HTTP/2
 #           far     the client with 1 000 calls under way and a round trip of 80 ms. Measure it in a run of its own
 #
 # The capacity is what 64 callers get in SECS (10) seconds, after WARM (30) seconds of the same. Then each of TIMES (2
@@ -22,9 +23,10 @@ program=${BINARY:-$repository/src/Silo/$built/graindb}
 : "${BASE_PORT:=28700}" "${SECS:=10}" "${WARM:=30}"
 # shellcheck disable=SC2034 # peers.sh reads it
 declare -A port=([graindb]=$BASE_PORT)
-read -ra cases <<<"${*:-query:client query:http query:leader put:client put:burst put:http put:leader}"
+usual=$(echo query:{client,http,leader,http2,leader2} put:{client,burst,http,leader,http2,leader2})
+read -ra cases <<<"${*:-$usual}"
 usage() { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2 && exit 2; }
-for each in "${cases[@]}"; do [[ $each =~ ^(put|query):(client|http|leader|burst|far)$ ]] || usage; done
+for each in "${cases[@]}"; do [[ $each =~ ^(put|query):(client|http2?|leader2?|burst|far)$ ]] || usage; done
 for part in peers secured; do
     # shellcheck disable=SC1090 # each part is checked by itself
     . "$repository/test/Measure/compare/$part.sh"
@@ -41,6 +43,7 @@ target_of() { # work caller
     local keyspace=drafts number
     [ "$1" = put ] || keyspace=orders
     case $2 in
+        http2 | leader2) echo "h2:$(target_of "$1" "${2%2}")" ;;
         http) secure_urls "$BASE_PORT" ;;
         leader)
             number=$(ask graindb 0 "/v1/kv/$keyspace?limit=1" -o /dev/null -D - | grep -oP 'node=node\K\d')

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
@@ -12,6 +13,7 @@ namespace GrainDb.Benchmarks.Overload;
 /// </summary>
 internal sealed class OverloadCallers : IDisposable
 {
+    private const string Http2Mark = "h2:";
     private const int Orders = 10_000;
     private const int Customers = 10;
     private const int OrdersOfQuery = 20;
@@ -21,6 +23,7 @@ internal sealed class OverloadCallers : IDisposable
     private readonly Keyspace<Order> _orders;
     private readonly Keyspace<Order> _drafts;
     private readonly HttpClient _http;
+    private readonly HttpClient _http2;
     private readonly byte[] _draft = JsonSerializer.SerializeToUtf8Bytes(Order.Of(0));
 
     /// <param name="endpoints">Of the client, separated by commas.</param>
@@ -31,23 +34,8 @@ internal sealed class OverloadCallers : IDisposable
         _client = new($"{endpoints};Key={key};CA={directory}/ca.pem");
         _orders = _client.Keyspace<Order>("orders");
         _drafts = _client.Keyspace<Order>("drafts");
-        var trust = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-        };
-        trust.CustomTrustStore.ImportFromPemFile($"{directory}/ca.pem");
-        // A node takes no more connections, and without a limit this process would run out of file descriptors.
-        _http = new(
-            new SocketsHttpHandler { MaxConnectionsPerServer = 4096, SslOptions = { CertificateChainPolicy = trust } }
-        )
-        {
-            Timeout = TimeSpan.FromSeconds(10),
-        };
-        _http.DefaultRequestHeaders.Authorization = new("Bearer", key);
-
-        // Programs call a name, which the handshake then carries.
-        _http.DefaultRequestHeaders.Host = "localhost";
+        _http = NewHttpClient(HttpVersion.Version11, key, directory);
+        _http2 = NewHttpClient(HttpVersion.Version20, key, directory);
     }
 
     public async Task FillAsync()
@@ -68,20 +56,50 @@ internal sealed class OverloadCallers : IDisposable
     }
 
     /// <param name="work"><c>put</c> or <c>query</c>.</param>
-    /// <param name="target"><c>client</c>, or the URLs among which plain HTTP chooses at random.</param>
+    /// <param name="target">
+    /// <c>client</c>, or the URLs among which plain HTTP chooses at random. With <c>h2:</c> before them it uses HTTP/2,
+    /// over one connection to each.
+    /// </param>
     /// <returns>A call, which returns null, or the code and the outcome of its failure.</returns>
     public Func<Task<string?>> Of(string work, string target)
     {
-        var urls = target.Split(',');
-        return target == "client"
-            ? () => CallAsync(work)
-            : () => SendAsync(work, urls[Random.Shared.Next(urls.Length)]);
+        if (target == "client")
+            return () => CallAsync(work);
+        var isHttp2 = target.StartsWith(Http2Mark, StringComparison.Ordinal);
+        var http = isHttp2 ? _http2 : _http;
+        var urls = target[(isHttp2 ? Http2Mark.Length : 0)..].Split(',');
+        return () => SendAsync(http, work, urls[Random.Shared.Next(urls.Length)]);
     }
 
     public void Dispose()
     {
         _client.Dispose();
         _http.Dispose();
+        _http2.Dispose();
+    }
+
+    private static HttpClient NewHttpClient(Version version, string key, string directory)
+    {
+        var trust = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
+        trust.CustomTrustStore.ImportFromPemFile($"{directory}/ca.pem");
+        // A node takes no more connections, and without a limit this process would run out of file descriptors.
+        var http = new HttpClient(
+            new SocketsHttpHandler { MaxConnectionsPerServer = 4096, SslOptions = { CertificateChainPolicy = trust } }
+        )
+        {
+            Timeout = TimeSpan.FromSeconds(10),
+            DefaultRequestVersion = version,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+        http.DefaultRequestHeaders.Authorization = new("Bearer", key);
+
+        // Programs call a name, which the handshake then carries.
+        http.DefaultRequestHeaders.Host = "localhost";
+        return http;
     }
 
     private static string CustomerOf(int number) => Order.CustomerOf(number % Customers);
@@ -118,7 +136,7 @@ internal sealed class OverloadCallers : IDisposable
     }
 
     /// <summary>As a program without a client library: it neither bounds its calls nor repeats them.</summary>
-    private async Task<string?> SendAsync(string work, string url)
+    private async Task<string?> SendAsync(HttpClient http, string work, string url)
     {
         var number = Random.Shared.Next(Orders);
         try
@@ -129,8 +147,8 @@ internal sealed class OverloadCallers : IDisposable
                     : new StringContent(QueryOf(number), Encoding.UTF8, "application/json");
             using var response = await (
                 work == "put"
-                    ? _http.PutAsync(new Uri($"{url}/v1/kv/drafts/{Order.KeyOf(number)}"), body)
-                    : _http.PostAsync(new Uri($"{url}/v1/query/orders"), body)
+                    ? http.PutAsync(new Uri($"{url}/v1/kv/drafts/{Order.KeyOf(number)}"), body)
+                    : http.PostAsync(new Uri($"{url}/v1/query/orders"), body)
             );
             if (response.IsSuccessStatusCode && work == "put")
                 return null;

@@ -72,7 +72,9 @@ internal static class OverloadRounds
         while (during.UnderWay + recovering.UnderWay + after.UnderWay > 0)
             await Task.Delay(100);
         return $"{during.SucceededInTime / lasting.TotalSeconds / capacity:0.00} of the capacity in time; "
-            + $"failed: {during.Failures}; three seconds later: {after.Failures}; "
+            + $"late: {during.Succeeded - during.SucceededInTime}; "
+            + $"failed: {during.Failures}; of these late: {during.FailedLate}; "
+            + $"three seconds later: {after.Failures}; "
             + $"the caller began calls up to {during.Behind.TotalSeconds:0.0} s late";
     }
 
@@ -83,6 +85,7 @@ internal static class OverloadRounds
         private int _underWay;
         private int _succeeded;
         private int _inTime;
+        private int _failedLate;
 
         public TimeSpan Now => _clock.Elapsed;
 
@@ -96,6 +99,8 @@ internal static class OverloadRounds
         public int Succeeded => _succeeded;
 
         public int SucceededInTime => _inTime;
+
+        public int FailedLate => _failedLate;
 
         public string Failures =>
             _failures.IsEmpty
@@ -125,6 +130,8 @@ internal static class OverloadRounds
             if (await call() is { } failure)
             {
                 _failures.AddOrUpdate(failure, 1, (_, count) => count + 1);
+                if (Now - due > InTime)
+                    Interlocked.Increment(ref _failedLate);
             }
             else
             {
