@@ -39,12 +39,13 @@ internal static class ProblemMapper
     }
 
     /// <summary>Writes the problem document as the answer. Do not call this after the response has started.</summary>
-    public static async Task WriteAsync(HttpContext context, Failure failure)
+    /// <param name="status">A status that is more precise than that of the code.</param>
+    public static async Task WriteAsync(HttpContext context, Failure failure, int? status = null)
     {
         var normal = Normalize(failure);
         var response = context.Response;
-        var body = Serialize(normal, TraceIdOf(context));
-        response.StatusCode = ErrorTable.Of(normal.Code).Status;
+        var body = Serialize(normal, TraceIdOf(context), status);
+        response.StatusCode = status ?? ErrorTable.Of(normal.Code).Status;
         response.ContentType = ContentType;
         response.ContentLength = body.Length;
         response.Headers.CacheControl = "no-store";

@@ -53,7 +53,7 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILogger<ProblemMid
             ),
             BadHttpRequestException bad => Failure.NotApplied(
                 ErrorCode.InvalidRequest,
-                RejectionDocuments.Explain(bad, bad.StatusCode)
+                RejectionDocuments.Explain(bad.Message, bad.StatusCode)
             ),
             OperationCanceledException when readOnly => Failure.NotApplied(
                 ErrorCode.Unavailable,

@@ -15,8 +15,8 @@ namespace GrainDb.Api.Errors;
 /// Writes problem documents for requests that Kestrel refuses before any middleware runs, for example because of too
 /// long headers, an invalid request line or NUL in a path. Kestrel answers with only a status and closes the
 /// connection. Before that it sends a diagnostic event. Then <see cref="RejectionTransport"/> drops Kestrel's answer
-/// and sends the document instead. This works only for HTTP/1, because in HTTP/2 such a refusal is a protocol error
-/// without a body.
+/// and sends the document instead. This works only for HTTP/1. Over HTTP/2 Kestrel resets the stream of a malformed
+/// request, and <see cref="LongHeads"/> refuses one that is too long.
 /// </summary>
 internal sealed class RejectionDocuments(ILogger logger) : IObserver<KeyValuePair<string, object?>>
 {
@@ -51,7 +51,7 @@ internal sealed class RejectionDocuments(ILogger logger) : IObserver<KeyValuePai
         var status = StatusOf(error);
         transport.Substitute(
             RejectionAnswer.Serialize(
-                Failure.NotApplied(ErrorCode.InvalidRequest, Explain(error, status)),
+                Failure.NotApplied(ErrorCode.InvalidRequest, Explain(error.Message, status)),
                 status,
                 traceId,
                 withBody: !head
@@ -70,10 +70,10 @@ internal sealed class RejectionDocuments(ILogger logger) : IObserver<KeyValuePai
     }
 
     /// <summary>Explains why Kestrel refused a request, with the exceeded limit.</summary>
-    internal static string Explain(Exception error, int status)
+    internal static string Explain(string reason, int status)
     {
         // Kestrel adds the received text only in its log.
-        var message = error.Message.Replace(": ''", ".", StringComparison.Ordinal);
+        var message = reason.Replace(": ''", ".", StringComparison.Ordinal);
         return message
             + status switch
             {

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.IO.Pipelines;
 using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Http;
 
@@ -36,7 +37,7 @@ internal static class BodyReader
         var filled = 0;
         while (true)
         {
-            var result = await reader.ReadAsync(context.RequestAborted);
+            var result = await ReadMoreAsync(context);
             // Kestrel ends the body at its Content-Length, so this never exceeds the array.
             result.Buffer.CopyTo(bytes.AsSpan(filled));
             filled += (int)result.Buffer.Length;
@@ -59,7 +60,7 @@ internal static class BodyReader
         var filled = 0;
         while (true)
         {
-            var result = await reader.ReadAsync(context.RequestAborted);
+            var result = await ReadMoreAsync(context);
             var more = result.Buffer.Length;
             if (filled + more > limit)
             {
@@ -77,6 +78,21 @@ internal static class BodyReader
                 continue;
             await SocketThreadMiddleware.LeaveAsync();
             return filled == bytes.Length ? bytes : Resize(bytes, filled);
+        }
+    }
+
+    /// <summary>
+    /// Kestrel fails the read before it cancels the request, so a client's reset would else count as the node's error.
+    /// </summary>
+    private static async ValueTask<ReadResult> ReadMoreAsync(HttpContext context)
+    {
+        try
+        {
+            return await context.Request.BodyReader.ReadAsync(context.RequestAborted);
+        }
+        catch (IOException exception) when (exception is not BadHttpRequestException)
+        {
+            throw BadInput.Request("The client broke off the request before the end of its body.");
         }
     }
 

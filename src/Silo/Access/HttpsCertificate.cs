@@ -65,8 +65,7 @@ internal sealed partial class HttpsCertificate
         lock (_lock)
             TellWrongDates(logger); // no refusal: the node's replicas still serve the other nodes
 
-        // As without TLS: a node that stops ends its connections with "Connection: close".
-        listen.Protocols = HttpProtocols.Http1;
+        listen.Protocols = HttpProtocols.Http1AndHttp2; // the client chooses in the handshake
         listen.UseHttps(
             new TlsHandshakeCallbackOptions
             {

@@ -25,7 +25,7 @@ internal sealed class HostNames(RequestDelegate next, ServerOptions options)
 
     public Task InvokeAsync(HttpContext context)
     {
-        // Kestrel has checked its form; only an HTTP/1.0 request can lack it.
+        // Kestrel has checked its form; over HTTP/2 it is the authority. A browser never leaves it out.
         var host = context.Request.Headers.Host.ToString();
         return host.Length == 0 || HostString.MatchesAny(host, _names) || IsLocalAddress(host, context.Connection)
             ? next(context)

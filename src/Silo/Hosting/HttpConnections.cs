@@ -8,8 +8,8 @@ namespace GrainDb.Silo.Hosting;
 /// <summary>
 /// Tracks the listening sockets and open connections of HTTP, so that a node can stop without breaking a request. When
 /// Kestrel stops, it closes every connection without a running request, even if a request has arrived that it has not
-/// read yet. So before that, the node stops listening and waits until all open connections have ended; every answer
-/// closes its connection then.
+/// read yet. So before that, the node stops listening and waits until all open connections have ended; every request
+/// closes its connection then, by a header of its answer or by GOAWAY.
 /// </summary>
 internal sealed class HttpConnections(TimeProvider time) : IDisposable
 {

@@ -24,7 +24,15 @@ internal sealed class HttpFront : IAsyncDisposable
         "This node is joining its cluster again. Try again or use another node."
     );
 
+    /// <summary>
+    /// Kestrel closes a connection as soon as no request runs after its GOAWAY. So one request stays for longer than a
+    /// round trip, and those that the client has sent before it learns of the GOAWAY are still answered.
+    /// </summary>
+    private static readonly TimeSpan GoAwayTime = TimeSpan.FromMilliseconds(250);
+
     private readonly WebApplication _application;
+    private readonly Http2Streams _streams;
+    private readonly TimeProvider _time;
     private readonly bool _hasOpenProbes;
     private volatile HostRoutes? _routes;
     private bool _hasStarted;
@@ -32,6 +40,7 @@ internal sealed class HttpFront : IAsyncDisposable
     public HttpFront(ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start)
     {
         Options = options;
+        _time = time;
         _hasOpenProbes = options.HasOpenProbes || !options.RequiresKeys;
         Connections = new HttpConnections(time);
         var builder = WebApplication.CreateEmptyBuilder(
@@ -43,6 +52,7 @@ internal sealed class HttpFront : IAsyncDisposable
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = NodeHost.DrainTime);
         builder.AddHttpServer(options, Connections);
         _application = builder.Build();
+        _streams = _application.Services.GetRequiredService<Http2Streams>();
         GrainDbApi.ExplainRejections(_application.Services);
         RequestActivities.Subscribe(_application.Services.GetRequiredService<DiagnosticListener>());
         _application.Run(HandleAsync);
@@ -88,10 +98,30 @@ internal sealed class HttpFront : IAsyncDisposable
 
     private Task HandleAsync(HttpContext context)
     {
-        IdleConnections.NoteRequest(context);
+        var connection = OpenConnection.Of(context);
+        var isAlone = connection.Begin(context);
         if (Readiness.IsDraining)
+        {
             // Else the next request could arrive while Kestrel closes the connection.
-            context.Response.OnStarting(EndConnection, context.Response);
+            if (!HttpProtocol.IsHttp2(context.Request.Protocol))
+                context.Response.OnStarting(EndConnection, context.Response);
+            else if (connection.Close())
+                return RouteAfterGoAwayAsync(context);
+        }
+
+        return isAlone ? RouteAsync(context) : _streams.ServeAsync(context, RouteAsync);
+    }
+
+    private async Task RouteAfterGoAwayAsync(HttpContext context)
+    {
+        await Task.Delay(GoAwayTime, _time);
+        await RouteAsync(context);
+    }
+
+    private Task RouteAsync(HttpContext context)
+    {
+        if (context.Request.IsHttps && LongHeads.TryRefuse(context) is { } refused)
+            return refused;
         return _routes is { } routes && routes.TryHandle(context, out var handled) ? handled : AnswerAwayAsync(context);
     }
 

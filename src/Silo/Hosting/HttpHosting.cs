@@ -1,5 +1,6 @@
 using GrainDb.Api;
 using GrainDb.Api.Access;
+using GrainDb.Api.Errors;
 using GrainDb.Api.Health;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Requests;
@@ -53,20 +54,20 @@ internal static class HttpHosting
             TimeProvider.System,
             services.GetRequiredService<ILogger<IdleConnections>>()
         ));
+
+        // A request that waits for room must leave its body with the sender. There may be twice as many streams as
+        // connections, so each stream gets half.
+        var readBufferBytes = Math.Clamp(options.TransitBytes / 256, MinReadBufferBytes, MaxReadBufferBytes);
+        var streams = new Http2Streams(options.TransitBytes, (int)readBufferBytes / 2);
+        builder.Services.AddSingleton(streams);
         builder
             .WebHost.UseKestrelCore()
             .UseSockets(sockets =>
             {
                 connections.Configure(sockets);
-
-                // A request that waits for room must leave its body with the sender.
-                sockets.MaxReadBufferSize = Math.Clamp(
-                    options.TransitBytes / 256,
-                    MinReadBufferBytes,
-                    MaxReadBufferBytes
-                );
+                sockets.MaxReadBufferSize = readBufferBytes;
             })
-            .ConfigureKestrel(kestrel => Configure(kestrel, options.Http, certificate, connections.Pace));
+            .ConfigureKestrel(kestrel => Configure(kestrel, options.Http, certificate, connections.Pace, streams));
         connections.CountIn(builder.Services);
         GrainDbApi.AddLimits(builder.Services, ApiOptionsOf(options, connections, hasRegions: null));
     }
@@ -138,13 +139,17 @@ internal static class HttpHosting
         KestrelServerOptions kestrel,
         HttpBinding binding,
         HttpsCertificate? certificate,
-        ConnectionPace pace
+        ConnectionPace pace,
+        Http2Streams streams
     )
     {
         kestrel.Limits.MaxConcurrentConnections = ConnectionLimit;
         kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
         kestrel.Limits.KeepAliveTimeout = KeepAlive;
         kestrel.Limits.RequestHeadersTimeout = HeaderTimeout;
+        streams.Configure(kestrel.Limits.Http2);
+        if (certificate is not null)
+            LongHeads.Admit(kestrel.Limits);
         if (binding.Address is { } address)
             // Not in ConfigureEndpointDefaults, which would replace that of the API.
             kestrel.Listen(address, binding.Port, ConfigureEndpoint);

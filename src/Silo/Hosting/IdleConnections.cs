@@ -19,7 +19,7 @@ internal sealed partial class IdleConnections : IDisposable
     private readonly Lock _lock = new();
 
     /// <summary>The open connections, without those that were asked to close.</summary>
-    private readonly HashSet<Connection> _open = [];
+    private readonly HashSet<OpenConnection> _open = [];
     private readonly int _limit;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
@@ -37,15 +37,6 @@ internal sealed partial class IdleConnections : IDisposable
         _retry = time.CreateTimer(_ => Retry(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Marks the connection of a request as busy until its answer is complete.</summary>
-    public static void NoteRequest(HttpContext context)
-    {
-        if (context.Features.Get<Connection>() is not { } connection)
-            return;
-        connection.MarkBusy();
-        context.Response.OnCompleted(static state => ((Connection)state).MarkIdle(), connection);
-    }
-
     /// <summary>
     /// Add this after TLS. A slow handshake must not count as idle time, and Kestrel limits its duration anyway.
     /// </summary>
@@ -56,7 +47,7 @@ internal sealed partial class IdleConnections : IDisposable
     private async Task ServeAsync(ConnectionContext context, ConnectionDelegate next)
     {
         var lifetime = context.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
-        var connection = new Connection(lifetime, _time);
+        var connection = new OpenConnection(lifetime, _time);
         context.Features.Set(connection);
         lock (_lock)
             _open.Add(connection);
@@ -81,7 +72,7 @@ internal sealed partial class IdleConnections : IDisposable
 
     private void MakeRoom()
     {
-        List<Connection> closing;
+        List<OpenConnection> closing;
         int open;
         lock (_lock)
         {
@@ -117,25 +108,4 @@ internal sealed partial class IdleConnections : IDisposable
             + "Look for an application that leaks connections, for example by making a new client for each call"
     )]
     private static partial void Closed(ILogger logger, int open, int limit, int count);
-
-    private sealed class Connection(IConnectionLifetimeNotificationFeature lifetime, TimeProvider time)
-    {
-        private const long Busy = long.MaxValue;
-
-        private long _idleSince = time.GetTimestamp();
-
-        public void MarkBusy() => Volatile.Write(ref _idleSince, Busy);
-
-        public Task MarkIdle()
-        {
-            Volatile.Write(ref _idleSince, time.GetTimestamp());
-            return Task.CompletedTask;
-        }
-
-        public TimeSpan IdleTimeAt(long now) =>
-            Volatile.Read(ref _idleSince) is var since and not Busy ? time.GetElapsedTime(since, now) : TimeSpan.Zero;
-
-        /// <summary>As at the end of the keep-alive time: Kestrel still answers a request that it has begun.</summary>
-        public void Close() => lifetime.RequestClose();
-    }
 }

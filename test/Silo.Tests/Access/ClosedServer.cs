@@ -29,18 +29,14 @@ public sealed class ClosedServer : IAsyncLifetime
 
     public HttpClient Client { get; private set; } = null!;
 
+    /// <summary>Sends all its requests over one connection.</summary>
+    public HttpClient Http2 { get; private set; } = null!;
+
     public string Admin { get; private set; } = "";
 
     public string AdminFile => Path.Combine(_directory.Path, "data", "admin.key");
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
-
-    private SslClientAuthenticationOptions Tls =>
-        new()
-        {
-            RemoteCertificateValidationCallback = (_, shown, _, _) =>
-                shown?.GetCertHashString() == _certificate.Thumbprint,
-        };
 
     public static string IdOf(string secret) => secret.Split('_')[1];
 
@@ -72,11 +68,12 @@ public sealed class ClosedServer : IAsyncLifetime
             "keys"
         );
         await UntilAsync(() => Task.FromResult(Process.Output.Contains("graindb ready", StringComparison.Ordinal)));
-        Client = new HttpClient(new SocketsHttpHandler { SslOptions = Tls, AllowAutoRedirect = false })
+        Client = new HttpClient(new SocketsHttpHandler { SslOptions = _certificate.Trust, AllowAutoRedirect = false })
         {
             BaseAddress = new(Process.Output.Split("http=")[1].Trim()),
             Timeout = Hanging.Limit,
         };
+        Http2 = _certificate.NewHttp2Client(Client.BaseAddress);
         _secrets.Add(Admin = (await File.ReadAllTextAsync(AdminFile, Token)).Trim());
 
         // A user confuses id and secret. This comes first, because the log leaves out events that repeat often.
@@ -101,6 +98,7 @@ public sealed class ClosedServer : IAsyncLifetime
         using var directory = _directory;
         await using var process = Process;
         Client?.Dispose();
+        Http2?.Dispose();
         if (OperatingSystem.IsWindows())
             process.Kill();
         else
@@ -165,7 +163,7 @@ public sealed class ClosedServer : IAsyncLifetime
         using var socket = new TcpClient();
         await socket.ConnectAsync(Client.BaseAddress!.Host, Client.BaseAddress.Port, Token);
         await using var tls = new SslStream(socket.GetStream());
-        await tls.AuthenticateAsClientAsync(Tls, Token);
+        await tls.AuthenticateAsClientAsync(_certificate.Trust, Token);
         await tls.WriteAsync(
             Encoding.ASCII.GetBytes(
                 $"{line} HTTP/1.1\r\nHost: db.example\r\nConnection: close\r\nGrainDb-Timeout: 60s\r\n{header}\r\n\r\n"

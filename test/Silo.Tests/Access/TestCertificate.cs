@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
@@ -6,6 +8,10 @@ namespace GrainDb.Silo.Tests.Access;
 /// <summary>A self-signed certificate and its private key, as PEM.</summary>
 internal sealed record TestCertificate(string Certificate, string Key, string Thumbprint)
 {
+    /// <summary>For a client that trusts only this certificate.</summary>
+    public SslClientAuthenticationOptions Trust =>
+        new() { RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.GetCertHashString() == Thumbprint };
+
     /// <summary>It begins a day before the time that is so many days from now, and lasts beyond that time.</summary>
     public static TestCertificate Create(int inDays = 0, int lastsDays = 1)
     {
@@ -16,5 +22,27 @@ internal sealed record TestCertificate(string Certificate, string Key, string Th
             now.AddDays(lastsDays)
         );
         return new(certificate.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem(), certificate.Thumbprint);
+    }
+
+    /// <summary>A client that fails unless the server with this certificate speaks HTTP/2.</summary>
+    public HttpClient NewHttp2Client(Uri server) =>
+        new(new OnlyHttp2 { InnerHandler = new SocketsHttpHandler { SslOptions = Trust } })
+        {
+            BaseAddress = server,
+            Timeout = Hanging.Limit,
+        };
+
+    /// <summary>A client's default version would not hold for the requests that a test builds itself.</summary>
+    private sealed class OnlyHttp2 : DelegatingHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
+        {
+            request.Version = HttpVersion.Version20;
+            request.VersionPolicy = HttpVersionPolicy.RequestVersionExact;
+            return base.SendAsync(request, cancellationToken);
+        }
     }
 }

@@ -5,6 +5,7 @@ using GrainDb.Silo.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 
@@ -31,7 +32,15 @@ public sealed class IdleConnectionsTests : IAsyncDisposable
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder
             .WebHost.UseKestrelCore()
-            .ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, _idle.Watch));
+            .ConfigureKestrel(kestrel =>
+            {
+                kestrel.Listen(IPAddress.Loopback, 0, _idle.Watch);
+                kestrel.Listen(IPAddress.Loopback, 0, listen =>
+                {
+                    listen.Protocols = HttpProtocols.Http2;
+                    _idle.Watch(listen);
+                });
+            });
         _server = builder.Build();
         _server.Run(AnswerAsync);
     }
@@ -89,6 +98,32 @@ public sealed class IdleConnectionsTests : IAsyncDisposable
             Assert.True(await IsServedAsync(socket));
     }
 
+    [Fact]
+    public async Task A_connection_of_HTTP_2_is_busy_until_its_last_request_ends()
+    {
+        await _server.StartAsync(Token);
+        using var client = new HttpClient
+        {
+            BaseAddress = new(_server.Urls.Last()),
+            DefaultRequestVersion = HttpVersion.Version20,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+        var slow = client.GetStringAsync(new Uri("/slow", UriKind.Relative), Token);
+        await _progress.Reader.ReadAsync(Token).AsTask().WaitAsync(Hanging.Limit, Token);
+        await client.GetStringAsync(new Uri("/", UriKind.Relative), Token);
+        await _progress.Reader.ReadAsync(Token).AsTask().WaitAsync(Hanging.Limit, Token);
+
+        while (_sockets.Count < Kept)
+        {
+            _time.Advance(IdleConnections.LeastIdleTime);
+            await OpenAsync();
+        }
+
+        await IsClosedAsync(_sockets[0]);
+        _release.SetResult();
+        await slow;
+    }
+
     private static byte[] Request => "GET / HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray();
 
     private static async Task<bool> HasAnswerAsync(Socket socket) =>
@@ -100,7 +135,7 @@ public sealed class IdleConnectionsTests : IAsyncDisposable
     {
         if (context.Request.Path == "/slow")
         {
-            IdleConnections.NoteRequest(context);
+            OpenConnection.Of(context).Begin(context);
             _progress.Writer.TryWrite(true);
             await _release.Task;
             return;
@@ -108,7 +143,7 @@ public sealed class IdleConnectionsTests : IAsyncDisposable
 
         // Kestrel runs these callbacks in reverse, so the connection is idle by the time of this one.
         context.Response.OnCompleted(() => _progress.Writer.WriteAsync(true, CancellationToken.None).AsTask());
-        IdleConnections.NoteRequest(context);
+        OpenConnection.Of(context).Begin(context);
     }
 
     private async Task OpenAsync() => Assert.True(await HasAnswerAsync(await ConnectAsync(Request)));
@@ -117,7 +152,7 @@ public sealed class IdleConnectionsTests : IAsyncDisposable
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         _sockets.Add(socket);
-        await socket.ConnectAsync(IPAddress.Loopback, new Uri(_server.Urls.Single()).Port, Token);
+        await socket.ConnectAsync(IPAddress.Loopback, new Uri(_server.Urls.First()).Port, Token);
         await socket.SendAsync(request, Token);
         await _progress.Reader.ReadAsync(Token).AsTask().WaitAsync(Hanging.Limit, Token);
         return socket;
