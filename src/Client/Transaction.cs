@@ -51,7 +51,11 @@ public sealed class Transaction
         _session = options.Session;
     }
 
-    /// <summary>The snapshot that it reads.</summary>
+    /// <summary>
+    /// The snapshot that it reads. Over HTTP a transaction usually begins with its first call. Before that, this
+    /// property begins it, and blocks its thread until the database has answered.
+    /// </summary>
+    /// <exception cref="GrainDbException">The transaction could not begin.</exception>
     public string ReadTimestamp => Open.ReadTimestamp;
 
     internal IOpenTransaction Open { get; }
@@ -263,7 +267,7 @@ public sealed class Transaction
         {
             var result = await calls.RunAsync(() => work(transaction), cancellationToken);
             isCommitSent = !cancellationToken.IsCancellationRequested;
-            await open.CommitAsync(transaction._session, attempts.Keys, cancellationToken);
+            await open.CommitAsync(transaction._session, cancellationToken);
             return result;
         }
         catch when (!isCommitSent)

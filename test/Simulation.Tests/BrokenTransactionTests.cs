@@ -57,6 +57,7 @@ public sealed class BrokenTransactionTests
     [InlineData(nameof(TransactionFaults.FreeWithoutOverlay), nameof(Scenario.ClocksApart), 2)]
     [InlineData(nameof(TransactionFaults.PackedWithoutOverlay), nameof(Scenario.ClocksApart), 3)]
     [InlineData(nameof(CoordinatorFaults.BeginByFrozenClock), nameof(Scenario.FrozenMachine), 1)]
+    [InlineData(nameof(TransactionFaults.IgnoreUnchangedSince), nameof(Scenario.ClocksApart), 1)]
     [InlineData(nameof(CoordinatorFaults.TrustClaim), nameof(Scenario.ClocksApart), 1)]
     [InlineData(nameof(CoordinatorFaults.CommitAfterRefusal), nameof(Scenario.ClocksApart), 5)]
     [InlineData(nameof(CoordinatorFaults.RefuseRepeatedWrites), nameof(Scenario.ClocksApart), 1)]

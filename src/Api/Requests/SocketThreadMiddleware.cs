@@ -7,8 +7,8 @@ namespace GrainDb.Api.Requests;
 /// <summary>
 /// Moves most requests to the thread pool. The host can run a request in the thread that serves its socket and many
 /// others, as <c>graindb</c> does. Such a thread must neither compute for long nor wait for a disk. So only reads of
-/// one key stay there, because they gain from it if a leader answers from memory. Reads of eventual keyspaces leave the
-/// thread later.
+/// one key stay there, also in a transaction, because they gain from it if a leader answers from memory. All other
+/// reads of a key leave the thread later.
 /// </summary>
 internal sealed class SocketThreadMiddleware(RequestDelegate next)
 {
@@ -26,7 +26,7 @@ internal sealed class SocketThreadMiddleware(RequestDelegate next)
     private static bool IsReadOfOneKey(HttpContext context) =>
         HttpMethods.IsGet(context.Request.Method)
         && KeyTarget.TryParse(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget, out var target)
-        && target.Root == KeyRoot.Keys
+        && target.Root is KeyRoot.Keys or KeyRoot.Transaction
         && (
             target.HasKey || context.Request.QueryString.Value.AsSpan().StartsWith("?key64=", StringComparison.Ordinal)
         );

@@ -28,6 +28,12 @@ internal sealed record TransactionBody
     public string? Timeout { get; init; }
 
     [Description(
+        "The key of its first get, whose value then comes with the answer. That saves a request, most of all at the "
+            + "key's leader. Needs takesRead."
+    )]
+    public TransactionRead? Read { get; init; }
+
+    [Description(
         "Busy keys for which it queues, for at most 2s, before it takes its snapshot. Only the first 16 count. "
             + "Empty: it gets a conflict if it writes a key for which others queue, and will claim that next time."
     )]
@@ -45,6 +51,9 @@ internal sealed record TransactionBody
     )]
     public bool? UseClaims { get; init; }
 }
+
+/// <summary>A key that a begin reads.</summary>
+internal sealed record TransactionRead : KeyOperand;
 
 /// <summary>A key to queue for. One that the caller cannot write is ignored.</summary>
 internal sealed record TransactionClaim : KeyOperand
@@ -64,6 +73,12 @@ internal sealed record CommitBody
             + "One that is refused aborts the transaction. A repeated commit must have the same ones."
     )]
     public List<TransactWriteBody?>? Writes { get; set; }
+
+    [Description(
+        "A timestamp before the snapshot. A later change of a key that the transaction writes is a conflict too. Send "
+            + "it if the writes depend on a read from before the begin. Needs takesRead."
+    )]
+    public string? UnchangedSince { get; init; }
 }
 
 /// <summary>The body of routes that need none: an empty object, or nothing.</summary>

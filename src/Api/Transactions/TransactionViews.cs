@@ -24,6 +24,17 @@ internal sealed record OpenTransaction(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? TakesClaimOptions { get; init; }
 
+    [Description("Of a begin: true if all nodes also take read with a begin, and unchangedSince with a commit.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? TakesRead { get; init; }
+
+    [Description(
+        "Of a begin with read: what it has found. Absent if the value has more than 16 KiB, or if the read has "
+            + "failed. A get of the key then tells the value or the error."
+    )]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public FirstValue? Read { get; init; }
+
     [Description("Of a begin: the claimed keys that have a small value without an expiry. They count as read.")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<ClaimedValue>? Claimed { get; init; }
@@ -33,7 +44,32 @@ internal sealed record OpenTransaction(
         {
             TakesWrites = begun.TakesWrites ? true : null,
             TakesClaimOptions = begun.TakesClaimOptions ? true : null,
+            TakesRead = begun.TakesRead ? true : null,
         };
+}
+
+/// <summary>The key that a begin has read, in the transaction's snapshot.</summary>
+internal sealed record FirstValue(
+    [property: Description("false: the key does not exist, and has no other member.")] bool Found
+)
+{
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Version { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? ContentType { get; init; }
+
+    [Description("The value as base64url.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Value64 { get; init; }
+
+    [Description("When the key expires, RFC 3339; absent for never.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? ExpiresAt { get; init; }
+
+    [Description("The digest of the key's lease; absent for none.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? LeaseDigest { get; init; }
 }
 
 /// <summary>The value of a claimed key in the transaction's snapshot.</summary>

@@ -5,6 +5,7 @@ using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
@@ -33,6 +34,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
             options.MaxRequestBytes
         ) ?? new TransactionBody();
         var (claim, owner) = (new RequestedClaim(body, Caller.Of(context)), Caller.Of(context)?.Key.Id);
+        var read = new RequestedRead(body.Read, Caller.Of(context));
         var begun = await transactions.BeginAsync(
             claim.AddTo(Bind(body)) with
             {
@@ -47,6 +49,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
         context.Response.StatusCode = StatusCodes.Status201Created;
         context.Response.Headers.Location = $"/v1/txn/{begun.Id}";
         var open = await claim.AnswerAsync(transactions, begun, request.Timeout / 4); // the claim had at most half
+        open = await read.AddToAsync(open, transactions, begun.Id, request.Timeout / 4);
 
         // A caller that has left never learns the id, so it cannot release its claim.
         if (context.RequestAborted.IsCancellationRequested)
@@ -78,7 +81,13 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
     {
         var request = TransactionRequest.Read(context, refuseIdempotency: null);
         var key = IdempotencyKey.Read(context, notAfter: out _);
-        var writes = await ReadWritesAsync(context, request);
+        var body = await JsonBody.ReadOptionalAsync(
+            context,
+            TransactionJson.Default.CommitBody,
+            options.MaxRequestBytes
+        );
+        var unchangedSince = BindUnchangedSince(body?.UnchangedSince);
+        var writes = await BindWritesAsync(context, request, body);
 
         // The transaction's id tells whether an earlier attempt has committed, whatever has become of its key. And a
         // late attempt needs no refusal, which the coordinator would keep as the outcome of the whole transaction.
@@ -89,6 +98,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
             request.Transaction,
             Caller.Of(context)?.Key.Id,
             writes,
+            unchangedSince,
             stamp,
             request.Timeout,
             context.RequestAborted
@@ -131,17 +141,13 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
         return null;
     }
 
-    /// <summary>Reads the writes of a commit. If one is refused, the transaction must not commit without it.</summary>
-    private async ValueTask<IReadOnlyList<TransactWrite>> ReadWritesAsync(
+    /// <summary>Binds the writes of a commit. If one is refused, the transaction must not commit without it.</summary>
+    private async ValueTask<IReadOnlyList<TransactWrite>> BindWritesAsync(
         HttpContext context,
-        TransactionRequest request
+        TransactionRequest request,
+        CommitBody? body
     )
     {
-        var body = await JsonBody.ReadOptionalAsync(
-            context,
-            TransactionJson.Default.CommitBody,
-            options.MaxRequestBytes
-        );
         if (body?.Writes is not [_, ..])
             return [];
         var caller = Caller.Of(context);
@@ -189,6 +195,18 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
         if (!asOf.IsZero && !body.ReadOnly)
             throw BadInput.Request("asOf needs \"readOnly\":true, because the past cannot be changed.");
         return new TransactionOptions(isolation, body.ReadOnly, asOf, BindDuration(body.Timeout));
+    }
+
+    private static Timestamp BindUnchangedSince(string? text)
+    {
+        if (text is null)
+            return Timestamp.Zero;
+        return Timestamp.TryParse(text, out var timestamp) && !timestamp.IsZero
+            ? timestamp
+            : throw BadInput.Request(
+                $"unchangedSince is '{QueryParameters.Shorten(text)}'; "
+                    + "it must be a timestamp of 16 hex digits above 0, such as the GrainDb-Read-Timestamp of a get."
+            );
     }
 
     private static TimeSpan BindDuration(string? text) =>

@@ -12,6 +12,10 @@ internal static class Versions
 
     public static string ToText(long version) => version.ToString("x16", CultureInfo.InvariantCulture);
 
+    /// <summary>Returns a timestamp below all that a clock has drawn in some time before this one.</summary>
+    public static long Before(long timestamp, TimeSpan time) =>
+        (((timestamp >> CounterBits) - Durations.Milliseconds(time)) << CounterBits) - 1;
+
     public static DateTimeOffset ToTime(long version) =>
         DateTimeOffset.FromUnixTimeMilliseconds(version >> CounterBits);
 }

@@ -6,8 +6,8 @@ using GrainDb.Shared.Rows;
 namespace GrainDb.Client.Http;
 
 /// <summary>
-/// A request that can be sent several times, to any endpoint: a write has an idempotency key or may take effect twice,
-/// and everything else changes nothing that lasts.
+/// A request that can be sent several times, to any endpoint: a write has an idempotency key or a transaction's id, or
+/// may take effect twice. Everything else changes nothing that lasts.
 /// </summary>
 internal sealed class Call
 {
@@ -130,26 +130,37 @@ internal sealed class Call
     /// <param name="body">Null for none.</param>
     /// <param name="mediaType">Of the body.</param>
     /// <param name="session">Null for none.</param>
-    /// <param name="isInTransaction">Whether it commits an interactive transaction.</param>
     public static Call Write(
         HttpMethod method,
         string path,
         string? idempotencyKey = null,
         ReadOnlyMemory<byte>? body = null,
         string? mediaType = null,
-        Session? session = null,
-        bool isInTransaction = false
+        Session? session = null
     ) =>
         new Call(method, path)
         {
             Body = body,
             MediaType = mediaType,
             Session = session,
-            IsInTransaction = isInTransaction,
             IsWrite = true,
             HasKey = true,
             HasDrawnKey = idempotencyKey is null,
         }.With("Idempotency-Key", idempotencyKey ?? Guid.NewGuid().ToString("N"));
+
+    /// <summary>
+    /// The commit of an interactive transaction. Its id lets it take effect once, so it needs no idempotency key, which
+    /// a range would have to log and to keep.
+    /// </summary>
+    public static Call Commit(string path, ReadOnlyMemory<byte>? body, Session? session) =>
+        new(HttpMethod.Post, path)
+        {
+            Body = body,
+            MediaType = "application/json",
+            Session = session,
+            IsInTransaction = true,
+            IsWrite = true,
+        };
 
     /// <summary>
     /// A write of an eventual keyspace. Done twice it can leave the value there twice. If one replica stores it

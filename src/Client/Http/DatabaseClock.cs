@@ -27,6 +27,10 @@ internal sealed class DatabaseClock(TimeProvider time)
     private long _origin = Unknown;
 
     private long _learnAt;
+    private long _lastCommit;
+
+    /// <summary>The highest timestamp at which a write of this client has committed; zero before the first.</summary>
+    public long LastCommit => Volatile.Read(ref _lastCommit);
 
     /// <summary>Milliseconds on the monotonic clock.</summary>
     public long Elapsed => (long)time.GetElapsedTime(_started).TotalMilliseconds;
@@ -53,16 +57,26 @@ internal sealed class DatabaseClock(TimeProvider time)
             Correct(commit, sent);
     }
 
+    /// <summary>Raises <see cref="LastCommit"/> by the answer to a write or to the commit of a transaction.</summary>
+    public void NoteCommit(Answer answer)
+    {
+        var commit = TimestampOf(answer) ?? 0;
+        for (var last = LastCommit; last < commit; last = LastCommit)
+            Interlocked.CompareExchange(ref _lastCommit, commit, last);
+    }
+
     /// <summary>The stored answer of an earlier attempt has the time of that attempt.</summary>
     private static long? CommitOf(Answer answer) =>
-        answer.Header("GrainDb-Idempotent-Replay") is null
-        && ulong.TryParse(
+        answer.Header("GrainDb-Idempotent-Replay") is null ? TimestampOf(answer) >> CounterBits : null;
+
+    private static long? TimestampOf(Answer answer) =>
+        long.TryParse(
             answer.Header("GrainDb-Commit-Timestamp"),
             NumberStyles.AllowHexSpecifier,
             CultureInfo.InvariantCulture,
             out var timestamp
         )
-            ? (long)(timestamp >> CounterBits)
+            ? timestamp
             : null;
 
     /// <summary>

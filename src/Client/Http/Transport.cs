@@ -53,6 +53,9 @@ internal sealed class Transport : IDisposable
 
     public TimeProvider Time => _time;
 
+    /// <inheritdoc cref="DatabaseClock.LastCommit"/>
+    public long LastCommit => _clock.LastCommit;
+
     public LayoutReader Layouts => _layouts;
 
     /// <summary>Null if the client goes to no leaders, or has only one endpoint now.</summary>
@@ -188,6 +191,8 @@ internal sealed class Transport : IDisposable
             );
             if (sent is not null)
                 _clock.Learn(answer, sent.Value);
+            if (call.IsWrite)
+                _clock.NoteCommit(answer);
             range?.Learn(answer, call.KeyRole);
             if (answer.Failure is not { } failure)
                 return answer;

@@ -51,11 +51,11 @@ internal sealed class BufferedWrites
     }
 
     /// <summary>Returns the body of the commit; null for none. No call may be running.</summary>
-    public ReadOnlyMemory<byte>? ToBody()
+    public ReadOnlyMemory<byte>? ToBody(long? unchangedSince)
     {
-        if (_writes.Count == 0)
+        if (_writes.Count == 0 && unchangedSince is null)
             return null;
-        return TransactionBodies.OfCommit(_writes.Values);
+        return TransactionBodies.OfCommit(_writes.Values, unchangedSince);
     }
 
     private static bool IsPlain(ReadOnlySpan<char> mediaType) =>

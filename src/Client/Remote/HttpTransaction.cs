@@ -1,136 +1,137 @@
-using System.Buffers.Text;
 using System.Collections.Concurrent;
 using GrainDb.Client.Core;
 using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Http;
-using GrainDb.Client.Wire;
 
 namespace GrainDb.Client.Remote;
 
 /// <summary>
-/// An open transaction over HTTP. It saves requests in two ways: the values of claimed keys come with the begin, and
-/// small writes travel with the commit.
+/// An attempt of a transaction over HTTP. It saves requests in two ways: the begin brings the values of the claimed
+/// keys or of the first get, and small writes travel with the commit.
 /// </summary>
-internal sealed class HttpTransaction : IOpenTransaction
+/// <param name="transport">Its client.</param>
+/// <param name="begin">Its begin, which may still wait for the first call.</param>
+/// <param name="isReadOnly">Whether the node refuses its writes.</param>
+/// <param name="failAttempt">Learns of a buffered write that fails after its own call has returned.</param>
+/// <param name="cancellation">
+/// That of the whole transaction. A read that is cancelled must not cancel the writes before it.
+/// </param>
+internal sealed class HttpTransaction(
+    Transport transport,
+    AttemptBegin begin,
+    bool isReadOnly,
+    Action<Exception> failAttempt,
+    CancellationToken cancellation
+) : IOpenTransaction
 {
-    private readonly Transport _transport;
-    private readonly TransactionLink _link;
-    private readonly TransactionHints _hints;
-    private readonly bool _isReadOnly;
-    private readonly Action<Exception> _writeFailed;
     private readonly BufferedWrites _buffered = new();
-
-    /// <summary>That of the whole transaction. A read that is cancelled must not cancel the writes before it.</summary>
-    private readonly CancellationToken _cancellation;
 
     /// <summary>Keys with a write of which an earlier attempt can still arrive.</summary>
     private readonly ConcurrentDictionary<QualifiedKey, bool> _unsettled = new(concurrencyLevel: 1, capacity: 0);
 
-    /// <summary>The values that came with the begin, until their keys are written.</summary>
-    private readonly ConcurrentDictionary<QualifiedKey, ClaimedValue> _claimed = new(concurrencyLevel: 1, capacity: 0);
+    public string ReadTimestamp =>
+        begin.RequireAsync(first: null, isGet: false).GetAwaiter().GetResult().Open.ReadTimestamp;
 
-    public HttpTransaction(
-        Transport transport,
-        TransactionLink link,
-        TransactionHints hints,
-        bool isReadOnly,
-        Action<Exception> writeFailed,
-        CancellationToken cancellation
-    )
-    {
-        _transport = transport;
-        _link = link;
-        _hints = hints;
-        _isReadOnly = isReadOnly;
-        _writeFailed = writeFailed;
-        _cancellation = cancellation;
-        foreach (var value in link.Open.Claimed ?? [])
-            _claimed[link.ClaimedKeys[value.Index]] = value;
-    }
+    public bool HasClaim => Begun is { HasClaim: true };
 
-    public string ReadTimestamp => _link.Open.ReadTimestamp;
-
-    public bool HasClaim => _link.ClaimedKeys.Length > 0;
+    /// <summary>Null unless the begin has succeeded.</summary>
+    private TransactionLink? Begun => begin.Sent is { IsCompletedSuccessfully: true } sent ? sent.Result : null;
 
     public async Task<KeyRead> GetAsync(ReadView view, Key key, CancellationToken cancellationToken)
     {
         var name = new QualifiedKey(view.Keyspace, key);
-        if (!cancellationToken.IsCancellationRequested && _claimed.TryGetValue(name, out var claimed))
-        {
-            _link.NoteUnsentCall();
-            var value = new Blob(Base64Url.DecodeFromChars(claimed.Value64), claimed.ContentType);
-            var row = new StoredRow(key, value, claimed.Version, ExpiresAt: null, LeaseDigest: null);
-            return new(row, Versions.ToNumber(ReadTimestamp));
-        }
+        var link = await BeginAsync(name, isGet: true, cancellationToken);
+        if (!cancellationToken.IsCancellationRequested && link.TryRead(name, out var row))
+            return new(row, Versions.ToNumber(link.Open.ReadTimestamp));
 
-        await SendBufferedAsync(view.Keyspace, key, _cancellation);
-        var call = _link.Ask(HttpMethod.Get, PathOf(name)).Named("get", view.Keyspace);
-        return HttpKeys.ToKeyRead(view, key, await _transport.SendAsync(_link.Share(call), cancellationToken));
+        await SendBufferedAsync(link, view.Keyspace, key, cancellation);
+        var call = link.Ask(HttpMethod.Get, PathOf(link, name)).Named("get", view.Keyspace);
+        return HttpKeys.ToKeyRead(view, key, await transport.SendAsync(link.Share(call), cancellationToken));
     }
 
     public async Task<StoredPage> ScanAsync(ReadView view, PageRequest request, CancellationToken cancellationToken)
     {
-        await SendBufferedAsync(view.Keyspace, key: null, _cancellation);
-        var call = _link
-            .Ask(HttpMethod.Get, HttpKeys.PathOfPage($"{_link.Path}/kv", view, request))
+        var link = await BeginAsync(new(view.Keyspace, request.Range.Start), isGet: false, cancellationToken);
+        await SendBufferedAsync(link, view.Keyspace, key: null, cancellation);
+        var call = link.Ask(HttpMethod.Get, HttpKeys.PathOfPage($"{link.Path}/kv", view, request))
             .Named("scan", view.Keyspace)
             .AcceptingRows();
-        return HttpKeys.ToStoredPage(view, await _transport.SendAsync(call, cancellationToken));
+        return HttpKeys.ToStoredPage(view, await transport.SendAsync(call, cancellationToken));
     }
 
     public async Task WriteAsync(KeyChange change, CancellationToken cancellationToken)
     {
-        _claimed.TryRemove(change.Key, out _);
-        await SendBufferedAsync(change.Key.Keyspace, change.Key.Key, cancellationToken);
+        var link = await BeginAsync(change.Key, isGet: false, cancellationToken);
+        link.Forget(change.Key);
+        await SendBufferedAsync(link, change.Key.Keyspace, change.Key.Key, cancellationToken);
         if (
-            !_isReadOnly
+            !isReadOnly
             && !cancellationToken.IsCancellationRequested
             && !_unsettled.ContainsKey(change.Key)
             && _buffered.TryAdd(change)
         )
-            _link.NoteUnsentCall();
+            link.NoteUnsentCall();
         else
-            await SendAsync(change, cancellationToken);
+            await SendAsync(link, change, cancellationToken);
     }
 
-    public async Task CommitAsync(Session? session, QualifiedKey[] keys, CancellationToken cancellationToken)
+    public async Task CommitAsync(Session? session, CancellationToken cancellationToken)
     {
-        _hints.Note(keys);
-        var call = Call.Write(
-            HttpMethod.Post,
-            $"{_link.Path}/commit",
-            idempotencyKey: null,
-            _buffered.ToBody(),
-            "application/json",
-            session,
-            isInTransaction: true
-        );
-        (await _transport.SendAsync(_link.Share(call.Named("commit")), cancellationToken)).Require();
+        // The delegate has made no call, so the database knows nothing of it.
+        if (begin.Sent is not { } sent)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return;
+        }
+
+        var link = await sent;
+        var call = Call.Commit($"{link.Path}/commit", _buffered.ToBody(begin.UnchangedSince), session);
+        (await transport.SendAsync(link.Share(call.Named("commit")), cancellationToken)).Require();
     }
 
-    public Task RollBackAsync() => _link.RollBackAsync();
+    public Task RollBackAsync()
+    {
+        if (Begun is { } link)
+            return link.RollBackAsync();
 
-    public void Dispose() => _link.Dispose();
+        // The caller need not wait for a begin that is under way, because that holds no claim.
+        if (begin.Sent is { } sent)
+            ClaimRules.Forget(RollBackLaterAsync(sent));
+        return Task.CompletedTask;
+
+        static async Task RollBackLaterAsync(Task<TransactionLink> sent) => await (await sent).RollBackAsync();
+    }
+
+    public void Dispose() => Begun?.Dispose();
+
+    private Task<TransactionLink> BeginAsync(QualifiedKey first, bool isGet, CancellationToken cancellationToken) =>
+        begin.RequireAsync(first, isGet).WaitAsync(cancellationToken);
 
     /// <summary>
     /// Sends the buffered writes that a call must come after. If one fails, nothing commits, even if that call is a
     /// read.
     /// </summary>
-    private async Task SendBufferedAsync(string keyspace, Key? key, CancellationToken cancellationToken)
+    private async Task SendBufferedAsync(
+        TransactionLink link,
+        string keyspace,
+        Key? key,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
             if (_buffered.Take(keyspace, key) is [_, ..] writes)
-                await Task.WhenAll(writes.Select(write => SendAsync(write, cancellationToken)));
+                await Task.WhenAll(writes.Select(write => SendAsync(link, write, cancellationToken)));
         }
         catch (Exception exception)
         {
-            _writeFailed(exception);
+            failAttempt(exception);
             throw;
         }
     }
 
-    private async Task SendAsync(KeyChange change, CancellationToken cancellationToken)
+    private async Task SendAsync(TransactionLink link, KeyChange change, CancellationToken cancellationToken)
     {
         var key = change.Key;
 
@@ -144,14 +145,15 @@ internal sealed class HttpTransaction : IOpenTransaction
         }
 
         var method = change.Value is null ? HttpMethod.Delete : HttpMethod.Put;
-        var path = Call.WithTimeToLive(PathOf(key), change.Ttl);
+        var path = Call.WithTimeToLive(PathOf(link, key), change.Ttl);
         if (change.UniqueRules is { } rules)
             path = Call.WithQuery(path, $"unique={rules}");
-        var call = _link.Ask(method, path, change.Value);
-        (await _transport.SendAsync(call.Named(change.Operation, key.Keyspace), cancellationToken)).Require();
+        var call = link.Ask(method, path, change.Value);
+        (await transport.SendAsync(call.Named(change.Operation, key.Keyspace), cancellationToken)).Require();
         if (call.MayArriveAgain)
             _unsettled[key] = true;
     }
 
-    private string PathOf(QualifiedKey key) => key.Key.PathBelow($"{_link.Path}/kv", key.Keyspace);
+    private static string PathOf(TransactionLink link, QualifiedKey key) =>
+        key.Key.PathBelow($"{link.Path}/kv", key.Keyspace);
 }

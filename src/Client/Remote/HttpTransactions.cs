@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using GrainDb.Client.Core;
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Bulk;
 using GrainDb.Client.Core.Transactions;
@@ -20,7 +21,11 @@ internal sealed class HttpTransactions(Transport transport) : ITransactionBacken
     /// <summary>After a node has refused a frame, so much time passes before the next one is tried.</summary>
     private static readonly TimeSpan RestAfterRefusedFrame = TimeSpan.FromMinutes(1);
 
-    private readonly TransactionHints _hints = new();
+    /// <summary>A deferred begin can meet a needless conflict, so it needs time for another attempt.</summary>
+    private static readonly TimeSpan LeastRetryTimeToDefer = TimeSpan.FromSeconds(1);
+
+    /// <summary>What the last begin has answered: whether all nodes take what a deferred begin needs.</summary>
+    private volatile bool _takesRead;
 
     /// <summary>When a node last refused a frame; null if none has.</summary>
     private volatile StrongBox<long>? _frameRefusedAt;
@@ -88,19 +93,31 @@ internal sealed class HttpTransactions(Transport transport) : ITransactionBacken
     public async Task<IOpenTransaction> BeginAsync(
         TransactionOptions options,
         ClaimRequest<QualifiedKey>? claim,
-        Action<Exception> writeFailed,
+        Action<Exception> failAttempt,
         CancellationToken cancellationToken
     )
     {
-        TransactionLink? link = null;
         if (claim is { Keys: [_, ..] })
         {
-            link = await TryQueueAsync(transport, options, claim, isOptional: false, cancellationToken);
+            if (await TryQueueAsync(transport, options, claim, isOptional: false, cancellationToken) is { } queued)
+                return Open(new(queued));
             claim = null;
         }
 
-        link ??= await SendBeginAsync(transport, options, claim, isOptional: false, cancellationToken);
-        return new HttpTransaction(transport, link, _hints, options.IsReadOnly, writeFailed, cancellationToken);
+        // The delegate of a read-only transaction may write with its own client, and its snapshot must not show that.
+        if (_takesRead && !options.IsReadOnly && options.RetryFor >= LeastRetryTimeToDefer)
+            return Open(
+                new(
+                    transport,
+                    (first, isGet) => SendDeferredAsync(options, claim, first, isGet, cancellationToken),
+                    failAttempt
+                )
+            );
+        var call = BeginCall(options, claim, read: null, leaderOf: null);
+        return Open(new(await SendBeginAsync(transport, call, claimed: [], read: null, cancellationToken)));
+
+        HttpTransaction Open(AttemptBegin begin) =>
+            new(transport, begin, options.IsReadOnly, failAttempt, cancellationToken);
     }
 
     public async Task<Func<Task>?> TryClaimAsync(
@@ -131,37 +148,94 @@ internal sealed class HttpTransactions(Transport transport) : ITransactionBacken
     /// <summary>Over HTTP an update is no quicker than the holders of claims, so it cannot starve them.</summary>
     public bool MustQueue(QualifiedKey key) => false;
 
-    /// <summary>Begins with a claim of some keys. Returns null if too many begins wait already.</summary>
+    private static Call BeginCall(
+        TransactionOptions options,
+        ClaimRequest<QualifiedKey>? claim,
+        QualifiedKey? read,
+        QualifiedKey? leaderOf
+    )
+    {
+        var body = TransactionBodies.OfBegin(options, claim, read);
+        return Call.Harmless(HttpMethod.Post, "/v1/txn", body, Json, options.Session, isInTransaction: true)
+            .Named("begin")
+            .Shareable(leaderOf);
+    }
+
+    private static bool IsBefore(QualifiedKey left, QualifiedKey right) =>
+        left.Keyspace == right.Keyspace
+            ? left.Key.Bytes.Span.SequenceCompareTo(right.Key.Bytes.Span) < 0
+            : string.CompareOrdinal(left.Keyspace, right.Keyspace) < 0;
+
+    /// <summary>
+    /// Begins with a claim of some keys, at the leader of the smallest, so that rivals meet at one node. Returns null
+    /// if too many begins wait already.
+    /// </summary>
     private Task<TransactionLink?> TryQueueAsync(
         Transport sender,
         TransactionOptions options,
         ClaimRequest<QualifiedKey> claim,
         bool isOptional,
         CancellationToken cancellationToken
-    ) =>
-        // The line can outlast this call, after which the caller may reuse the key's buffer.
-        sender.WaitingBegins.TrySendAsync(
-            claim.Keys[0].Key.Copy(),
-            () => SendBeginAsync(sender, options, claim, isOptional, cancellationToken),
+    )
+    {
+        // The line can outlast this call, after which the caller may reuse the keys' buffers.
+        var keys = Array.ConvertAll(claim.Keys, each => each.Key.Copy());
+        var smallest = keys.Aggregate(static (least, key) => IsBefore(key, least) ? key : least);
+        var call = BeginCall(options, claim, read: null, smallest);
+        call.FinishesAttempt = true;
+        call.IsOptional = isOptional;
+        return sender.WaitingBegins.TrySendAsync(
+            keys[0],
+            () => SendBeginAsync(sender, call, keys, read: null, cancellationToken),
             static link => link.RollBackAsync(),
             cancellationToken
         );
+    }
 
-    private async Task<TransactionLink> SendBeginAsync(
-        Transport sender,
+    /// <summary>
+    /// Begins at the leader of the delegate's first key. If that node runs 0.7.0, or knows of one that does, the
+    /// attempt fails, because its commit could not name the delegate's start. The next attempt then begins first.
+    /// </summary>
+    private async Task<TransactionLink> SendDeferredAsync(
         TransactionOptions options,
         ClaimRequest<QualifiedKey>? claim,
-        bool isOptional,
+        QualifiedKey? first,
+        bool isGet,
         CancellationToken cancellationToken
     )
     {
-        var body = TransactionBodies.OfBegin(options, claim);
-        var call = Call.Harmless(HttpMethod.Post, "/v1/txn", body, Json, options.Session, isInTransaction: true)
-            .Named("begin")
-            .Shareable(_hints.FirstKey);
-        call.FinishesAttempt = claim is { Keys: [_, ..] };
-        call.IsOptional = isOptional;
+        // A huge key must fail only its get, and not the begin.
+        var read = isGet && first?.Key.Bytes.Length <= Bundler.MaxCallBytes ? first : null;
+        try
+        {
+            var call = BeginCall(options, claim, read, first);
+            var link = await SendBeginAsync(transport, call, claimed: [], read, cancellationToken);
+            if (link.Open.TakesRead)
+                return link;
+            await link.RollBackAsync();
+        }
+        catch (GrainDbException refusal) when (refusal.Code == "invalid_request")
+        {
+            _takesRead = false; // a begin that is wrong otherwise is refused again
+        }
+
+        throw new GrainDbException(
+            Failure.TransactionExpired,
+            Outcome.NotApplied,
+            "The transaction must begin again, because not all nodes let it begin with its first call."
+        );
+    }
+
+    private async Task<TransactionLink> SendBeginAsync(
+        Transport sender,
+        Call call,
+        QualifiedKey[] claimed,
+        QualifiedKey? read,
+        CancellationToken cancellationToken
+    )
+    {
         var open = (await sender.SendAsync(call, cancellationToken)).Read(WireJson.Default.OpenTransaction);
-        return new(sender, open, call.SentTo, Array.ConvertAll(claim?.Keys ?? [], key => key.Key));
+        _takesRead = open.TakesRead;
+        return new(sender, open, call.SentTo, claimed, read);
     }
 }

@@ -1,3 +1,6 @@
+using System.Buffers.Text;
+using System.Collections.Concurrent;
+using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
 
@@ -16,6 +19,9 @@ internal sealed class TransactionLink : IDisposable
     private readonly Lock _lock = new();
     private readonly Transport _transport;
     private readonly Endpoints.Endpoint? _endpoint;
+
+    /// <summary>The values that came with the begin, until their keys are written.</summary>
+    private readonly ConcurrentDictionary<QualifiedKey, FirstValue> _brought = new(concurrencyLevel: 1, capacity: 0);
     private ITimer? _keepAlive;
     private long _aliveAt;
     private bool _hasEnded;
@@ -24,20 +30,51 @@ internal sealed class TransactionLink : IDisposable
         Transport transport,
         OpenTransaction open,
         Endpoints.Endpoint? endpoint,
-        QualifiedKey[] claimed
+        QualifiedKey[] claimed,
+        QualifiedKey? read
     )
     {
-        (_transport, Open, _endpoint, ClaimedKeys) = (transport, open, endpoint, claimed);
+        (_transport, Open, _endpoint, HasClaim) = (transport, open, endpoint, claimed.Length > 0);
         Path = $"/v1/txn/{open.Id}";
         _aliveAt = transport.Time.GetTimestamp();
+        foreach (var value in open.Claimed ?? [])
+            _brought[claimed[value.Index]] = new(
+                Found: true,
+                value.Version,
+                value.ContentType,
+                value.Value64,
+                ExpiresAt: null,
+                LeaseDigest: null
+            );
+        if (read is { } key && open.Read is { } first)
+            _brought[key] = first;
     }
 
     public OpenTransaction Open { get; }
 
     public string Path { get; }
 
-    /// <summary>The keys for which it has queued, as <see cref="OpenTransaction.Claimed"/> counts them.</summary>
-    public QualifiedKey[] ClaimedKeys { get; }
+    /// <summary>Whether it has queued for keys.</summary>
+    public bool HasClaim { get; }
+
+    /// <summary>Returns false unless the begin has brought the key. The row is null for a missing key.</summary>
+    public bool TryRead(QualifiedKey key, out StoredRow? row)
+    {
+        row = null;
+        if (!_brought.TryGetValue(key, out var read))
+            return false;
+        if (read.Found)
+        {
+            var value = new Blob(Base64Url.DecodeFromChars(read.Value64), read.ContentType);
+            row = new StoredRow(key.Key, value, read.Version, read.ExpiresAt, read.LeaseDigest);
+        }
+
+        NoteUnsentCall();
+        return true;
+    }
+
+    /// <summary>Call it for each write, which hides the value that the begin has brought.</summary>
+    public void Forget(QualifiedKey key) => _brought.TryRemove(key, out _);
 
     public Call Ask(HttpMethod method, string path, Blob? body = null)
     {
@@ -49,7 +86,7 @@ internal sealed class TransactionLink : IDisposable
     /// <summary>Lets a get, the commit or the rollback travel in a bundle.</summary>
     public Call Share(Call call)
     {
-        (call.Preferred, call.IsUrgent) = (_endpoint, ClaimedKeys.Length > 0);
+        (call.Preferred, call.IsUrgent) = (_endpoint, HasClaim);
         return call.Shareable();
     }
 

@@ -80,7 +80,23 @@ internal sealed record SiblingsDocument(List<RowDocument> Siblings);
 internal sealed record DataTypeDocument(string Type, JsonElement Value, string Context);
 
 /// <summary>An open interactive transaction.</summary>
-internal sealed record OpenTransaction(string Id, string ReadTimestamp, List<ClaimedValue>? Claimed = null);
+internal sealed record OpenTransaction(
+    string Id,
+    string ReadTimestamp,
+    List<ClaimedValue>? Claimed = null,
+    bool TakesRead = false,
+    FirstValue? Read = null
+);
+
+/// <summary>The key that a begin has read. One that is not found has no other members.</summary>
+internal sealed record FirstValue(
+    bool Found,
+    string Version,
+    string ContentType,
+    string Value64,
+    DateTimeOffset? ExpiresAt,
+    string? LeaseDigest
+);
 
 /// <summary>The value of a claimed key, by its place in the claim.</summary>
 internal sealed record ClaimedValue(int Index, string Version, string ContentType, string Value64);

@@ -25,12 +25,22 @@ internal static class TransactionBodies
             WriteAll(json, "writes"u8, plan.Writes, WriteChange);
         });
 
-    public static ReadOnlyMemory<byte> OfBegin(TransactionOptions options, ClaimRequest<QualifiedKey>? claim) =>
-        Write(writes: [], json =>
+    public static ReadOnlyMemory<byte> OfBegin(
+        TransactionOptions options,
+        ClaimRequest<QualifiedKey>? claim,
+        QualifiedKey? read
+    ) => Write(writes: [], json =>
         {
             // The default has to be named, because nodes of 0.7.0 take snapshot isolation for it.
             WriteIsolation(json, options.Isolation == Isolation.Default ? Isolation.Serializable : options.Isolation);
             json.WriteBoolean("readOnly"u8, options.IsReadOnly);
+            if (read is { } key)
+            {
+                json.WriteStartObject("read"u8);
+                WriteKey(json, key);
+                json.WriteEndObject();
+            }
+
             if (claim is null)
             {
                 json.WriteBoolean("useClaims"u8, value: false);
@@ -42,8 +52,13 @@ internal static class TransactionBodies
                 json.WriteString("lastDuration"u8, Durations.Format(claim.LastDuration));
         });
 
-    public static ReadOnlyMemory<byte> OfCommit(IReadOnlyList<KeyChange> writes) =>
-        Write(writes, json => WriteAll(json, "writes"u8, writes, WriteChange));
+    public static ReadOnlyMemory<byte> OfCommit(IReadOnlyList<KeyChange> writes, long? unchangedSince) =>
+        Write(writes, json =>
+        {
+            WriteAll(json, "writes"u8, writes, WriteChange);
+            if (unchangedSince is { } since)
+                json.WriteString("unchangedSince"u8, Versions.ToText(since));
+        });
 
     private static ReadOnlyMemory<byte> Write(IReadOnlyList<KeyChange> writes, Action<Utf8JsonWriter> writeMembers)
     {

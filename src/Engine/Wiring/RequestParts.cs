@@ -24,7 +24,7 @@ internal sealed class RequestParts : IDisposable
         var (nodes, leaders, clock, time) = (host.Nodes, replicas.Leaders, host.Clock, host.Time);
         var (view, router) = (control.View, control.Router);
         Regions = new(nodes, view);
-        Ranges = new(view, control.Requests, router, control.Fence);
+        Ranges = new(view, control.Requests, nodes, leaders, router, control.Fence);
         Resolutions = new(
             (range, decided) => Ranges.ResolveAsync(range, decided, ResolveTimeout),
             host.Scheduler.Schedule,

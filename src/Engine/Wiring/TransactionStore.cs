@@ -109,13 +109,20 @@ internal sealed class TransactionStore(
         TransactionId transaction,
         string? apiKeyId,
         IReadOnlyList<TransactWrite> writes,
+        Timestamp unchangedSince,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
         var left = await bulk.WaitForIndexesAsync(writes, timeout, cancellationToken);
-        return await outcomes.CommitAsync(transaction, apiKeyId, [.. writes], idempotency, left, cancellationToken);
+        var commit = new CoordinatorCall(transaction, CoordinatorVerb.Commit)
+        {
+            Writes = [.. writes],
+            UnchangedSince = unchangedSince,
+            Idempotency = idempotency,
+        };
+        return await outcomes.CommitAsync(commit, apiKeyId, left, cancellationToken);
     }
 
     public Task<Failure?> RollbackAsync(

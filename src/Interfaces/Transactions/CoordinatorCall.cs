@@ -42,6 +42,10 @@ internal sealed record CoordinatorCall(
     [Id(7)]
     public IdempotencyStamp? Idempotency { get; init; }
 
+    /// <summary>Of a commit: the written keys must have no version above it. Zero for the snapshot.</summary>
+    [Id(8)]
+    public Timestamp UnchangedSince { get; init; }
+
     /// <summary>Returns the answer of a node that does not have the transaction.</summary>
     public object? NotFound() =>
         Refuse(Failure.NotApplied(Errors.ErrorCode.TransactionNotFound, $"there is no transaction {Transaction} here"));

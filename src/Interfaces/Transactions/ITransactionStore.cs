@@ -114,6 +114,10 @@ public sealed record TransactionBegun : IFailable<TransactionBegun>
     [Id(5)]
     internal bool TakesClaimOptions { get; init; }
 
+    /// <summary>Of a begin: whether all nodes take a begin's read, and a commit's <c>unchangedSince</c>.</summary>
+    [Id(6)]
+    internal bool TakesRead { get; init; }
+
     /// <summary>A failed request.</summary>
     public static TransactionBegun Failed(Failure failure) => new() { Failure = failure };
 }
@@ -222,12 +226,14 @@ public interface ITransactionStore
 
     /// <summary>
     /// The same after some last puts and deletes. One that is refused aborts the transaction. A repeated call ignores
-    /// them.
+    /// them. Unless <paramref name="unchangedSince"/> is zero, a key that the transaction writes must have no version
+    /// above it, even below the snapshot.
     /// </summary>
     Task<CommitResult> WriteAndCommitAsync(
         TransactionId transaction,
         string? apiKeyId,
         IReadOnlyList<TransactWrite> writes,
+        Timestamp unchangedSince,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken

@@ -61,6 +61,13 @@ public sealed record TransactionWork
     internal TransactPart? Part { get; init; }
 
     /// <summary>
+    /// A timestamp below the snapshot, above which a written key must have no version either; zero for none. Nodes of
+    /// 0.7.0 would ignore it, and must not get it.
+    /// </summary>
+    [Id(9)]
+    internal Timestamp UnchangedSince { get; init; }
+
+    /// <summary>
     /// The rows of an anchor whose part has packed writes; otherwise null. <see cref="Writes"/> then has only the first
     /// row, which stands for all where any write will do: as the lowest key, and as the trace of a forgotten commit.
     /// </summary>

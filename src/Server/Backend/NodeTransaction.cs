@@ -26,13 +26,17 @@ internal sealed class NodeTransaction(
 
     public async Task<KeyRead> GetAsync(ReadView view, Key key, CancellationToken cancellationToken)
     {
-        var read = await CallAsync(
-            new("get", view.Keyspace, key),
-            async (id, left, token) =>
+        var call = new NodeCall("get", view.Keyspace, key, IsInTransaction: true);
+        var token = cancellationToken.CanBeCanceled ? cancellationToken : cancellation;
+
+        // Like a plain get, it stays on the caller's thread.
+        var read = await node.CallHereAsync(
+            call,
+            async left =>
                 (
-                    await node.Transactions.ReadAsync(id, view.Keyspace, NodeRequests.ToBytes(key), left, token)
+                    await node.Transactions.ReadAsync(begun.Id, view.Keyspace, NodeRequests.ToBytes(key), left, token)
                 ).OrThrow(),
-            cancellationToken
+            token
         );
         return NodeReplies.ToKeyRead(key, read, view.KeepsBytes);
     }
@@ -59,7 +63,7 @@ internal sealed class NodeTransaction(
             cancellationToken
         );
 
-    public async Task CommitAsync(Session? session, QualifiedKey[] keys, CancellationToken cancellationToken)
+    public async Task CommitAsync(Session? session, CancellationToken cancellationToken)
     {
         var result = await CallAsync(
             new("commit"),

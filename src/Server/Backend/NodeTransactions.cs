@@ -102,10 +102,11 @@ internal sealed class NodeTransactions(NodeAccess node) : ITransactionBackend
             cancellationToken
         );
 
+    /// <summary>It never defers the begin, which costs no request here.</summary>
     public async Task<IOpenTransaction> BeginAsync(
         TransactionOptions options,
         ClaimRequest<QualifiedKey>? claim,
-        Action<Exception> writeFailed,
+        Action<Exception> failAttempt,
         CancellationToken cancellationToken
     )
     {
@@ -147,7 +148,7 @@ internal sealed class NodeTransactions(NodeAccess node) : ITransactionBackend
             await (
                 cancellationToken.IsCancellationRequested
                     ? holder.RollBackAsync()
-                    : holder.CommitAsync(session: null, keys: [], CancellationToken.None)
+                    : holder.CommitAsync(session: null, CancellationToken.None)
             );
         };
     }

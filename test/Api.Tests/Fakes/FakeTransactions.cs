@@ -213,11 +213,12 @@ internal sealed class FakeTransactions(FakeStore store) : ITransactionStore
         TransactionId transaction,
         string? apiKeyId,
         IReadOnlyList<TransactWrite> writes,
+        Timestamp unchangedSince,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
     ) =>
-        writes is []
+        writes is [] && unchangedSince.IsZero
             ? CommitAsync(transaction, apiKeyId, idempotency, timeout, cancellationToken)
             : throw new NotSupportedException();
 

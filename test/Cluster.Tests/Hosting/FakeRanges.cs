@@ -94,7 +94,7 @@ internal sealed class FakeRanges
         Requests = new MetaRequests(Cache, Time);
         Feed = new ChangeFeed(Cache, Requests, Calls, Nodes, Clock, Time);
         Fence = new FailoverFence(options.Region, Cache, Clock);
-        var ranges = new TransactionRanges(Cache, Requests, Calls, Fence);
+        Transactions = new TransactionRanges(Cache, Requests, Nodes, host, Calls, Fence);
         Keys = new KeyValueStore(
             Cache,
             Requests,
@@ -113,8 +113,8 @@ internal sealed class FakeRanges
             new RefusalRanges(Cache, Calls),
             new CoordinatorContext
             {
-                Ranges = ranges,
-                Resolutions = ResolutionsOf(ranges),
+                Ranges = Transactions,
+                Resolutions = ResolutionsOf(Transactions),
                 Clock = Clock,
                 Time = Time,
                 Node = node,
@@ -134,6 +134,8 @@ internal sealed class FakeRanges
     public HybridLogicalClock Clock { get; }
 
     public KeyValueStore Keys { get; }
+
+    public TransactionRanges Transactions { get; }
 
     public FailoverFence Fence { get; }
 

@@ -94,7 +94,7 @@ public sealed class MetaElectionTests
     [Fact]
     public async Task Transactions_are_told_so_by_nobody_else_either()
     {
-        var ranges = new TransactionRanges(_ranges.Cache, _ranges.Requests, _ranges.Calls, _ranges.Fence);
+        var ranges = _ranges.Transactions;
         Task<IKeyspaceRoutes?> FindAsync(string keyspace) =>
             ranges.FindKeyspaceAsync(keyspace, Budget, TestContext.Current.CancellationToken).AsTask();
 

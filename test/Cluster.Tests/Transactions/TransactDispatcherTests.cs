@@ -77,7 +77,7 @@ public sealed class TransactDispatcherTests : IAsyncLifetime
         _ranges.Leader(FakeRanges.Left).Behind = _leader;
         _context = new CoordinatorContext
         {
-            Ranges = new TransactionRanges(_ranges.Cache, _ranges.Requests, _ranges.Calls, _ranges.Fence),
+            Ranges = _ranges.Transactions,
             Resolutions = new DirectResolutions(_leader),
             Clock = _clock,
             Time = TimeProvider.System,

@@ -2,7 +2,6 @@ using System.Linq.Expressions;
 using System.Text;
 using GrainDb.Client;
 using GrainDb.Providers.Tests.Queries;
-using GrainDb.Support.Processes;
 
 namespace GrainDb.Providers.Tests.Upgrades;
 
@@ -91,41 +90,5 @@ public sealed class QueriesAtOldNodesTests(Hosts hosts)
         var cursor = (await query.WithoutSnapshot().PageAsync(1, "", Token)).Cursor;
         Assert.Equal(2, (await query.WithoutSnapshot().PageAsync(1, cursor, Token)).Items.Single().Value.Total);
         Assert.Equal(4, (await query.OrderBy(p => p.Named).PageAsync(9, null, Token)).Items.Count);
-    }
-
-    private sealed class ReleasedNode : ServerProcess
-    {
-        private const string Variable = "GRAINDB_FAULTS_RELEASE";
-
-        public string Connection => $"{Url};Timeout=60";
-
-        /// <summary>SIGTERM. It ignores SIGINT if a script has started the tests in the background.</summary>
-        protected override int EndSignal => 15;
-
-        private string Url => $"http://127.0.0.1:{Port}";
-
-        public static async Task<ReleasedNode> StartAsync()
-        {
-            var program = Environment.GetEnvironmentVariable(Variable);
-            Assert.SkipWhen(string.IsNullOrEmpty(program), $"only if {Variable} names the graindb of a release");
-            var node = new ReleasedNode();
-            try
-            {
-                using var http = new HttpClient();
-                await node.StartAsync(
-                    () => http.GetStringAsync(new Uri($"{node.Url}/v1/keyspaces/default"), Token),
-                    program,
-                    "--nodes=1",
-                    $"--data={node.Directory["data"]}",
-                    $"--http={node.Url}"
-                );
-                return node;
-            }
-            catch
-            {
-                await node.DisposeAsync();
-                throw;
-            }
-        }
     }
 }

@@ -236,6 +236,23 @@ public sealed class ScopeTests(ClosedServer server)
         Assert.Null(begun.Json["claimed"]);
     }
 
+    [Theory]
+    [InlineData("a/first", true)]
+    [InlineData("b/first", false)]
+    public async Task A_begin_reads_only_a_key_that_its_caller_can_read(string key, bool isRead)
+    {
+        await server.SendAsync(server.Admin, $"PUT /v1/kv/sorted/{key}", "1");
+        var secret = await server.CreateAsync("reader", Scopes);
+
+        var begun = await server.SendAsync(
+            secret,
+            "POST /v1/txn",
+            "{'read':{'keyspace':'sorted','key':'" + key + "'}}"
+        );
+
+        Assert.Equal((201, isRead), (begun.Status, begun.Json["read"] is not null));
+    }
+
     [Fact]
     public async Task The_refusal_of_a_commit_says_which_of_its_writes_is_outside_the_scopes()
     {

@@ -108,7 +108,14 @@ internal sealed class WindowWriter(ClientProcess process, WindowHistory history,
         puts.Transaction = begun.Id;
         TransactWrite[] writes = [new(Window, Delete(key), null), new(Window, Put(LastPop, puts.Value), null)];
         var result = await process.CallAsync<CommitResult>(at, $"pop {key}", timeout, node =>
-            new(node.Requests.Outcomes.CommitAsync(begun.Id, apiKeyId: null, writes, idempotency: null, timeout, None))
+            new(
+                node.Requests.Outcomes.CommitAsync(
+                    new CoordinatorCall(begun.Id, CoordinatorVerb.Commit) { Writes = writes },
+                    apiKeyId: null,
+                    timeout,
+                    None
+                )
+            )
         );
         if (result is not null)
             history.Answer(puts, result.Failure, result.CommitTimestamp);

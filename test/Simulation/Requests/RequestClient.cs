@@ -243,10 +243,8 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
         var result = await process.CallAsync<CommitResult>(process.AnyNode(), $"commit {write}", timeout, node =>
             new(
                 node.Requests.Outcomes.CommitAsync(
-                    write.Transaction,
+                    new CoordinatorCall(write.Transaction, CoordinatorVerb.Commit) { Writes = kept },
                     apiKeyId: null,
-                    kept,
-                    idempotency: null,
                     timeout,
                     None
                 )

@@ -72,8 +72,9 @@ internal sealed partial class TransactionClient
                 {
                     Workload.Lists => _random.Next(6) switch
                     {
-                        0 => ConditionalAppendAsync(),
+                        0 => ConditionalAppendAsync(AnyList()),
                         1 => SnapshotReadAsync(),
+                        2 => DeferredBeginAsync(),
                         _ => ListsAsync(),
                     },
                     Workload.Registers => _random.Next(6) switch
@@ -127,7 +128,8 @@ internal sealed partial class TransactionClient
     private Task<TransactionSession> BeginAsync(
         TransactionHistory history,
         IsolationLevel isolation,
-        bool readOnly = false
+        bool readOnly = false,
+        string? firstKey = null
     ) =>
         TransactionSession.BeginAsync(
             _cluster,
@@ -138,7 +140,8 @@ internal sealed partial class TransactionClient
             readOnly,
             _random.Next(3) == 0 ? null
                 : _random.Next(2) == 0 ? []
-                : _written
+                : _written,
+            firstKey
         );
 
     private async Task EndAsync(TransactionSession session)
@@ -186,10 +189,44 @@ internal sealed partial class TransactionClient
         await EndAsync(session);
     }
 
-    /// <summary>Appends without a transaction: on the condition that the list is still the one that was read.</summary>
-    private async Task ConditionalAppendAsync()
+    /// <summary>
+    /// Reads a list outside the transaction, begins with the read of another list, and appends to both. Only the
+    /// commit's earlier timestamp keeps it from overwriting an append that came between the first read and the begin.
+    /// </summary>
+    private async Task DeferredBeginAsync()
     {
-        var key = AnyList();
+        var (outsideKey, firstKey) = (AnyList(), AnyList());
+        if (await GetAsync(outsideKey) is not { Failure: null } outside)
+            return;
+
+        // Other clients too seldom append at just this moment.
+        if (_random.Next(3) == 0)
+            await ConditionalAppendAsync(outsideKey);
+        var session = await BeginAsync(Recorder.Lists, AnyLevel(), readOnly: false, firstKey);
+        var (first, _) = await session.ReadAsync(firstKey);
+        if (session.IsSound)
+        {
+            session.UnchangedSince = outside.ReadTimestamp;
+            Append(outsideKey, outside.Found ? Encoding.UTF8.GetString(outside.Value.Span) : null);
+            if (firstKey != outsideKey)
+                Append(firstKey, first);
+        }
+
+        await session.CommitAsync(isSentTwice: _random.Next(4) == 0);
+        await EndAsync(session);
+
+        void Append(string key, string? list)
+        {
+            var element = Recorder.NextElement();
+            session.Did(TransactionStep.ReadList(key, ListText.Read(list)));
+            session.Write(key, ListText.Append(list, element));
+            session.Did(TransactionStep.Append(key, element));
+        }
+    }
+
+    /// <summary>Appends without a transaction: on the condition that the list is still the one that was read.</summary>
+    private async Task ConditionalAppendAsync(string key)
+    {
         var transaction = Recorder.Lists.Begin(
             new ClientTransaction
             {

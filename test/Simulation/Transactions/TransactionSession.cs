@@ -35,6 +35,9 @@ internal sealed class TransactionSession
     private bool _mayBeRepeated;
     private string? _conflict;
 
+    /// <summary>What its begin has read, until the client asks for it.</summary>
+    private (string Key, ReadResult Result)? _firstRead;
+
     private TransactionSession(
         SimulatedCluster cluster,
         SimulatedProcess process,
@@ -59,7 +62,10 @@ internal sealed class TransactionSession
 
     public string Note => $"{_transaction}";
 
-    /// <summary>Begins a transaction on a node.</summary>
+    /// <summary>The keys that it writes must have no version above this; zero for its snapshot.</summary>
+    public Timestamp UnchangedSince { get; set; }
+
+    /// <summary>Begins a transaction on a node, and reads <paramref name="firstKey"/> in the same request.</summary>
     public static async Task<TransactionSession> BeginAsync(
         SimulatedCluster cluster,
         SimulatedProcess process,
@@ -67,7 +73,8 @@ internal sealed class TransactionSession
         TransactionHistory history,
         IsolationLevel isolation,
         bool readOnly,
-        IEnumerable<string>? claim = null
+        IEnumerable<string>? claim = null,
+        string? firstKey = null
     )
     {
         var session = new TransactionSession(
@@ -92,7 +99,7 @@ internal sealed class TransactionSession
         var begun = await session.CallAsync<TransactionBegun>(node, "begin", ReadTimeout, there =>
             readOnly && !cluster.Profile.Replication.ClocksMayFreeze
                 ? new(there.Requests.Open.Begin(there.Requests.Coordinators.DrawId(owner: null), options))
-                : new(there.Requests.Transactions.BeginAsync(options, ReadTimeout, CancellationToken.None))
+                : session.BeginAtAsync(there.Requests.Transactions, options, firstKey)
         );
         if (begun is not { Failure: null })
             return session.Broken();
@@ -109,18 +116,21 @@ internal sealed class TransactionSession
             return default;
         if (_writes.TryGetValue(key, out var own))
             return (Encoding.UTF8.GetString(own.Value.Span), default);
-        var result = await CallAsync(
-            $"read {key} for {Id}",
-            store =>
-                store.ReadAsync(
-                    Id,
-                    DataKeyspace.Name,
-                    Encoding.UTF8.GetBytes(key),
-                    ReadTimeout,
-                    CancellationToken.None
-                ),
-            ReadTimeout + Margin
-        );
+        var brought = _firstRead?.Key == key ? _firstRead.Value.Result : null;
+        _firstRead = null;
+        var result = brought
+            ?? await CallAsync(
+                $"read {key} for {Id}",
+                store =>
+                    store.ReadAsync(
+                        Id,
+                        DataKeyspace.Name,
+                        Encoding.UTF8.GetBytes(key),
+                        ReadTimeout,
+                        CancellationToken.None
+                    ),
+                ReadTimeout + Margin
+            );
         if (result is not { Failure: null })
         {
             Broken();
@@ -284,6 +294,22 @@ internal sealed class TransactionSession
         return this;
     }
 
+    private async ValueTask<TransactionBegun> BeginAtAsync(
+        ITransactionStore store,
+        TransactionOptions options,
+        string? firstKey
+    )
+    {
+        var begun = await store.BeginAsync(options, ReadTimeout, CancellationToken.None);
+        if (firstKey is null || begun.Failure is not null)
+            return begun;
+        var key = Encoding.UTF8.GetBytes(firstKey);
+        var read = await store.ReadAsync(begun.Id, DataKeyspace.Name, key, ReadTimeout / 4, CancellationToken.None);
+        if (read.Failure is null)
+            _firstRead = (firstKey, read);
+        return begun;
+    }
+
     private async ValueTask<CommitResult> CommitAtAsync(ITransactionStore store, IdempotencyStamp? stamp)
     {
         if (_cluster.Profile.Scenario == Scenario.GivenUp)
@@ -292,6 +318,7 @@ internal sealed class TransactionSession
             Id,
             apiKeyId: null,
             [.. _writes.Values.Select(write => new TransactWrite(DataKeyspace.Name, write, Increment: null))],
+            UnchangedSince,
             stamp,
             CommitTimeout,
             CancellationToken.None

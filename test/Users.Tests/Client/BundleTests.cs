@@ -62,7 +62,16 @@ public sealed class BundleTests : IDisposable
         await _client.TransactAsync(txn => txn.PutAsync(_keys, _key, "1"), null, Ending);
         var read = await _client.TransactAsync(txn => txn.GetAsync(_keys, _key), null, Ending);
         await Assert.ThrowsAsync<FormatException>(() =>
-            _client.TransactAsync(_ => throw new FormatException(), null, Ending)
+            _client.TransactAsync(
+                async txn =>
+                {
+                    await txn.GetAsync(_keys, _key); // with the begin
+                    await txn.GetAsync(_keys, $"{_key}2");
+                    throw new FormatException();
+                },
+                null,
+                Ending
+            )
         );
 
         Assert.Equal("1", read!.Value.Text);

@@ -75,7 +75,7 @@ public sealed class CallQueuesTests : IDisposable
         await FillAsync();
         Func<Call>[] calls =
         [
-            () => Call.Write(HttpMethod.Post, "/v1/txn/a/commit", isInTransaction: true),
+            () => Call.Commit("/v1/txn/a/commit", body: null, session: null),
             () => HttpLeases.Renew("a"),
             () => HttpLeases.End("a"),
             () => SagaCalls.Wait("a", TimeSpan.FromSeconds(10)),

@@ -19,15 +19,21 @@ internal interface ITransactionBackend
     /// <summary>Asks where the ranges of a keyspace begin; null if that cannot be found out now.</summary>
     Task<RangeBounds?> TryReadBoundsAsync(string keyspace, CancellationToken cancellationToken);
 
-    /// <summary>Begins an attempt of a delegate. It begins without its claim if that could not wait.</summary>
+    /// <summary>
+    /// Begins an attempt of a delegate, or leaves that to the attempt's first call. Either way, a key that it writes
+    /// must be unchanged from now on. It begins without its claim if that could not wait.
+    /// </summary>
     /// <param name="options">Its isolation, its session, and whether it only reads.</param>
     /// <param name="claim">Null if it must neither queue nor give way.</param>
-    /// <param name="writeFailed">Learns of a buffered write that fails after its own call has returned.</param>
+    /// <param name="failAttempt">
+    /// Learns of a failure that the delegate must not catch and pass over: that of a deferred begin, or of a buffered
+    /// write whose own call has returned.
+    /// </param>
     /// <param name="cancellationToken">That of the whole transaction.</param>
     Task<IOpenTransaction> BeginAsync(
         TransactionOptions options,
         ClaimRequest<QualifiedKey>? claim,
-        Action<Exception> writeFailed,
+        Action<Exception> failAttempt,
         CancellationToken cancellationToken
     );
 
@@ -58,9 +64,8 @@ internal interface IOpenTransaction : IDisposable
     Task WriteAsync(KeyChange change, CancellationToken cancellationToken);
 
     /// <param name="session">Sees the writes afterwards; null for none.</param>
-    /// <param name="keys">Some keys that the attempt has used. The next one probably needs the same leader.</param>
     /// <param name="cancellationToken">Ends the waiting. A commit that has begun continues.</param>
-    Task CommitAsync(Session? session, QualifiedKey[] keys, CancellationToken cancellationToken);
+    Task CommitAsync(Session? session, CancellationToken cancellationToken);
 
     /// <summary>
     /// Frees what the node keeps for the transaction, and its claim. It never fails, because the node also does that by

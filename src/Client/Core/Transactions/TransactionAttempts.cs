@@ -48,16 +48,6 @@ internal sealed class TransactionAttempts<TKey>(
             ? new(Claimed, LastDuration)
             : null;
 
-    /// <summary>The first keys that the present attempt has written, or else read.</summary>
-    public TKey[] Keys
-    {
-        get
-        {
-            lock (_gate)
-                return [.. (_written.Count > 0 ? _written : _read).Take(ClaimRules.MaxKeys)];
-        }
-    }
-
     private (TKey Key, bool IsShared)[] Claimed => _claimed ??= Array.ConvertAll(_named ?? [], key => (key, false));
 
     private DelegatePace? Pace => _named is [_, ..] ? field ??= paceOf() : null;
@@ -66,7 +56,7 @@ internal sealed class TransactionAttempts<TKey>(
 
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
 
-    /// <summary>Call it when the begin of an attempt is answered.</summary>
+    /// <summary>Call it before the delegate of an attempt runs.</summary>
     /// <param name="couldQueue">False if the claim could not be sent.</param>
     public void NoteBegin(bool couldQueue) => _begun = (time.GetTimestamp(), couldQueue);
 

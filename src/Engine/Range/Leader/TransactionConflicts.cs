@@ -113,13 +113,19 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
 
     /// <summary>
     /// Returns a failure if a key was changed above the transaction's snapshot, because the first committer wins;
-    /// otherwise null.
+    /// otherwise null. A written key must also be unchanged since <see cref="TransactionWork.UnchangedSince"/>.
     /// </summary>
     public Failure? FindChanged(TransactionWork work)
     {
         Debug.Assert(replica.Gate.IsHeldByCurrentThread);
         var changed = new List<ReadOnlyMemory<byte>>();
-        foreach (var key in work.Writes.Select(write => write.Key).Concat(work.ReadKeys))
+        foreach (var write in work.Writes)
+        {
+            if (changed.Count < MaxKeys && IsChanged(write.Key, WritesUnchangedSince(work)))
+                changed.Add(write.Key);
+        }
+
+        foreach (var key in work.ReadKeys)
         {
             if (changed.Count < MaxKeys && IsChanged(key, work.ReadTimestamp))
                 changed.Add(key);
@@ -199,14 +205,8 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
         work
             .Writes.Where((write, index) => index == 0 || write.Condition.Kind != ConditionKind.None)
             .Select(write => LayerQuery.Newest(write.Key, withValue: false))
-            .Concat(
-                Queries(
-                    work.Writes.Select(write => write.Key).Concat(work.ReadKeys),
-                    work.ReadIntervals,
-                    work.ReadTimestamp,
-                    Timestamp.Max
-                )
-            );
+            .Concat(Queries(work.Writes.Select(write => write.Key), [], WritesUnchangedSince(work), Timestamp.Max))
+            .Concat(Queries(work.ReadKeys, work.ReadIntervals, work.ReadTimestamp, Timestamp.Max));
 
     public static Failure Refuse(ConflictReason reason, string detail, IEnumerable<ReadOnlyMemory<byte>> keys) =>
         Failure.NotApplied(ErrorCode.TransactionConflict, detail) with
@@ -240,6 +240,9 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
             return start != interval.Start || end != interval.End; // the same arrays, unless it had to cut
         }
     }
+
+    private static Timestamp WritesUnchangedSince(TransactionWork work) =>
+        work.UnchangedSince.IsZero || TransactionFaults.IgnoreUnchangedSince ? work.ReadTimestamp : work.UnchangedSince;
 
     private static Failure Changed(List<ReadOnlyMemory<byte>> keys) =>
         Refuse(ConflictReason.Changed, "another commit changed keys that this transaction has read or writes", keys);

@@ -207,7 +207,28 @@ internal sealed class TransactionParticipant(
     /// its own versions keep a repeated request from committing twice.
     /// </summary>
     private Failure? FindChanged(TransactionWork work) =>
-        work.Part is null || State.Commits.MayHaveForgotten(work.Transaction) ? _conflicts.FindChanged(work) : null;
+        work.Part is null || State.Commits.MayHaveForgotten(work.Transaction)
+            ? FindUnknownPast(work) ?? _conflicts.FindChanged(work)
+            : null;
+
+    /// <summary>
+    /// Returns a conflict if the range cannot tell whether the written keys are unchanged since a timestamp below the
+    /// snapshot. A deletion of that time may have left no tombstone.
+    /// </summary>
+    private Failure? FindUnknownPast(TransactionWork work)
+    {
+        var since = work.UnchangedSince;
+        if (since.IsZero)
+            return null;
+        var keys = work.Writes.Select(write => write.Key);
+        return _replica.Store.CanReadAt(since) && TakenKeys.CheckPast(leadership.Descriptor, keys, [], since) is null
+            ? null
+            : TransactionConflicts.Refuse(
+                ConflictReason.Changed,
+                $"range {leadership.Range} no longer knows whether the written keys have changed since {since}",
+                keys
+            );
+    }
 
     private static ReadOnlyMemory<byte> KeyOf(TransactionWork work) =>
         work.Writes is [var write, ..] ? write.Key

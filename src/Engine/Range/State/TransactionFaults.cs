@@ -16,6 +16,8 @@ internal static class TransactionFaults
         NoWatermark = new(),
         // A prepare or commit may get a timestamp that is not above its transaction's snapshot.
         BelowReadTimestamp = new(),
+        // A range compares written keys only with the snapshot, although the commit names an earlier timestamp.
+        IgnoreUnchangedSince = new(),
         // Applying a commit does not raise the clock above its timestamp.
         NoRaise = new(),
         // A range accepts a prepare although it knows the decision of the transaction.

@@ -60,7 +60,7 @@ internal sealed class OpenTransaction(
             CoordinatorVerb.Write => await coordinator.WriteAsync(call.Keyspace, call.Write!, budget.Left, none),
             CoordinatorVerb.Delete => await coordinator.DeleteAsync(call.Keyspace, call.Write!, budget.Left, none),
             CoordinatorVerb.KeepAlive => coordinator.KeepAlive() is { } over ? TransactionBegun.Failed(over) : Begun,
-            CoordinatorVerb.Commit => await coordinator.CommitAsync(call.Writes, call.Idempotency, budget.Left, none),
+            CoordinatorVerb.Commit => await coordinator.CommitAsync(call, budget.Left, none),
             CoordinatorVerb.Rollback => await coordinator.RollbackAsync(budget.Left, none),
             _ => throw new ArgumentOutOfRangeException(nameof(call), call.Verb, "unknown verb"),
         };

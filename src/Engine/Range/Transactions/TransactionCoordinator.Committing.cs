@@ -25,12 +25,16 @@ internal sealed partial class TransactionCoordinator
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => CommitAsync([], idempotency, timeout, cancellationToken);
+    ) =>
+        CommitAsync(
+            new CoordinatorCall(Id, CoordinatorVerb.Commit) { Idempotency = idempotency },
+            timeout,
+            cancellationToken
+        );
 
     /// <summary>The same after some last writes. One that is refused aborts. A repeated call ignores them.</summary>
     internal async Task<CommitResult> CommitAsync(
-        TransactWrite[] writes,
-        IdempotencyStamp? idempotency,
+        CoordinatorCall call,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
@@ -51,7 +55,7 @@ internal sealed partial class TransactionCoordinator
         }
 
         if (isFirst)
-            _ = RunAsync(commit, writes, idempotency, timeout);
+            _ = RunAsync(commit, call, timeout);
         return await AwaitAsync(commit.Task, timeout, cancellationToken);
     }
 
@@ -72,19 +76,14 @@ internal sealed partial class TransactionCoordinator
     }
 
     /// <summary>An exception here is a bug. The outcome is then unknown.</summary>
-    private async Task RunAsync(
-        TaskCompletionSource<CommitResult> commit,
-        TransactWrite[] writes,
-        IdempotencyStamp? idempotency,
-        TimeSpan timeout
-    )
+    private async Task RunAsync(TaskCompletionSource<CommitResult> commit, CoordinatorCall call, TimeSpan timeout)
     {
         CommitOutcome outcome;
         DistributedCommit? deciding = null;
         try
         {
             var budget = _context.Budget(timeout);
-            if ((await AcceptAllAsync(writes, budget) ?? FindClaimed()) is { } refused)
+            if ((await AcceptAllAsync(call.Writes, budget) ?? FindClaimed()) is { } refused)
             {
                 outcome = CommitOutcome.Aborted(refused);
             }
@@ -99,9 +98,7 @@ internal sealed partial class TransactionCoordinator
                 );
                 do
                 {
-                    var (participants, failure) = lost is null
-                        ? await PlanAsync(reads, idempotency, budget)
-                        : ([], lost);
+                    var (participants, failure) = lost is null ? await PlanAsync(reads, call, budget) : ([], lost);
                     deciding = failure is null
                         ? new DistributedCommit(_context, Id, participants, findings: null)
                         {
@@ -205,7 +202,7 @@ internal sealed partial class TransactionCoordinator
     /// <summary>Divides the writes, and the reads that the commit validates, by range.</summary>
     private async Task<(IReadOnlyList<CommitParticipant> Participants, Failure? Failure)> PlanAsync(
         IReadOnlyList<(string Keyspace, ReadSet.KeyspaceReads Reads)> reads,
-        IdempotencyStamp? idempotency,
+        CoordinatorCall commit,
         TimeBudget budget
     )
     {
@@ -246,7 +243,11 @@ internal sealed partial class TransactionCoordinator
             foreach (
                 var (range, read) in RangeReads.Split(part, routes!, _validates ? ReadPurpose.Value : ReadPurpose.Check)
             )
+            {
+                // A range checks a written key like one that was read, and an intent keeps out more than a lock does.
+                read.Keys.RemoveAll(key => _writes.Find(keyspace, key) is not null);
                 Of(routes!, range).Reads = read;
+            }
         }
 
         // Another node may have given the transaction up, and later keyspaces have no fence that says so.
@@ -255,7 +256,12 @@ internal sealed partial class TransactionCoordinator
         return (
             [
                 .. works.Select(work =>
-                    work.Value.ToParticipant(work.Key, this, work.Key == first!.Value.Range ? idempotency : null)
+                    work.Value.ToParticipant(
+                        work.Key,
+                        this,
+                        commit.UnchangedSince < ReadTimestamp ? commit.UnchangedSince : Timestamp.Zero,
+                        work.Key == first!.Value.Range ? commit.Idempotency : null
+                    )
                 ),
             ],
             null
@@ -297,6 +303,7 @@ internal sealed partial class TransactionCoordinator
         public CommitParticipant ToParticipant(
             RangeId range,
             TransactionCoordinator of,
+            Timestamp unchangedSince,
             IdempotencyStamp? idempotency
         ) =>
             new(
@@ -307,6 +314,7 @@ internal sealed partial class TransactionCoordinator
                     Transaction = of.Id,
                     ReadTimestamp =
                         of.HasClaim && CoordinatorFaults.TrustClaim ? of._context.Clock.Now() : of.ReadTimestamp,
+                    UnchangedSince = Writes.Count > 0 ? unchangedSince : Timestamp.Zero,
                     Deadline = TransactionDeadline.Of(of.Id),
                     Generation = 0,
                     Writes = [.. Writes],

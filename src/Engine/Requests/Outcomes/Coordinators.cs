@@ -59,8 +59,10 @@ internal sealed class Coordinators(
             return begun;
         }
 
+        // The client's next begin can go to any other node.
+        var takesRead = catalog.Current?.AllNodesKnow(NodeRow.FormatOf080) == true;
         if (!cancellationToken.IsCancellationRequested)
-            return begun with { TakesWrites = true, TakesClaimOptions = true };
+            return begun with { TakesWrites = true, TakesClaimOptions = true, TakesRead = takesRead };
         await open.AnswerAsync(new(begun.Id, CoordinatorVerb.Rollback), budget.Left);
         throw new OperationCanceledException(cancellationToken);
     }
@@ -117,15 +119,16 @@ internal sealed class Coordinators(
     /// answer is that there is no such transaction.
     /// </summary>
     /// <exception cref="CoordinatorSilentException">Only a silent node may have the transaction.</exception>
-    public async Task<T> AskAsync<T>(CoordinatorCall call, TimeBudget budget, CancellationToken cancellationToken) =>
-        (T)
-            (
-                await (
-                    NeedsFront(call)
-                        ? fronts!.AskAsync(call, budget, cancellationToken)
-                        : AskByIdAsync(call, budget, cancellationToken)
-                )
-            )!;
+    public async Task<T> AskAsync<T>(CoordinatorCall call, TimeBudget budget, CancellationToken cancellationToken)
+    {
+        // The API leaves the get of a transaction in the thread that serves its socket.
+        if (!open.Contains(call.Transaction))
+            await nodes.LeaveSocketThreadAsync();
+        var asking = NeedsFront(call)
+            ? fronts!.AskAsync(call, budget, cancellationToken)
+            : AskByIdAsync(call, budget, cancellationToken);
+        return (T)(await asking)!;
+    }
 
     /// <summary>The same without the transaction's grain.</summary>
     public Task<object?> AskByIdAsync(CoordinatorCall call, TimeBudget budget, CancellationToken cancellationToken) =>
@@ -134,10 +137,12 @@ internal sealed class Coordinators(
             ? AskNodeAsync(node, call, budget, cancellationToken)
         : Task.FromResult(call.NotFound());
 
-    /// <summary>Only its own region knows whether a node is gone whose link is down.</summary>
+    /// <summary>
+    /// Only its own region knows whether a node is gone whose link is down. The grain would drop what a commit brings.
+    /// </summary>
     private bool NeedsFront(CoordinatorCall call) =>
         fronts is not null
-        && call.Writes is []
+        && call is { Writes: [], UnchangedSince.IsZero: true }
         && !open.Contains(call.Transaction)
         && !regions.IsCoordinatorInRegion(call.Transaction)
         && !(FindOtherNode(call.Transaction) is { } node && nodes.IsUp(node));

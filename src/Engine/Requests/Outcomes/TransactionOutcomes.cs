@@ -28,17 +28,31 @@ internal sealed class TransactionOutcomes(
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => CommitAsync(transaction, apiKeyId, [], idempotency, timeout, cancellationToken);
+    ) =>
+        CommitAsync(
+            new(transaction, CoordinatorVerb.Commit) { Idempotency = idempotency },
+            apiKeyId,
+            timeout,
+            cancellationToken
+        );
 
     public async Task<CommitResult> CommitAsync(
-        TransactionId transaction,
+        CoordinatorCall commit,
         string? apiKeyId,
-        TransactWrite[] writes,
-        IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
+        var transaction = commit.Transaction;
+
+        // A coordinator or a leader of 0.7.0 would commit without the check. This node's view may just be outdated.
+        if (
+            !commit.UnchangedSince.IsZero
+            && catalog.Current?.AllNodesKnow(NodeRow.FormatOf080) != true
+            && !(await catalog.RefreshAsync(cancellationToken)).AllNodesKnow(NodeRow.FormatOf080)
+        )
+            return CommitResult.Failed(NotUpgraded);
+
         // Only a present view proves that no earlier request has committed the transaction through another node.
         if (
             FirstCopies.CheckWrite(catalog.Current) is not null
@@ -53,11 +67,7 @@ internal sealed class TransactionOutcomes(
         var unanswered = UnknownOf(transaction, "the transaction's node did not answer in time; it may be committed");
         while (true)
         {
-            var call = coordinators.AskAsync<CommitResult>(
-                new(transaction, CoordinatorVerb.Commit) { Writes = writes, Idempotency = idempotency },
-                budget,
-                cancellationToken
-            );
+            var call = coordinators.AskAsync<CommitResult>(commit, budget, cancellationToken);
             var result = await AnswerOfAsync(transaction, call, unanswered, ifSilent: Lost(transaction));
             if (result.Failure is not { Code: ErrorCode.TransactionNotFound or ErrorCode.OutcomeUnknown } failure)
                 return fence.Confirm(result);
@@ -191,6 +201,12 @@ internal sealed class TransactionOutcomes(
     /// <summary>An unknown but plausible id is reported as expired.</summary>
     private bool IsExpired(TransactionId transaction, Failure? failure) =>
         failure is { Code: ErrorCode.TransactionNotFound } && search.MayHaveBegun(transaction);
+
+    private static Failure NotUpgraded =>
+        Failure.NotApplied(
+            ErrorCode.InvalidRequest,
+            "unchangedSince needs all nodes to run 0.8.0 or later; a begin answers takesRead when they do"
+        );
 
     /// <summary>
     /// A commit or a rollback gives up a transaction whose node is silent, like one whose node is gone.

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
@@ -16,6 +17,8 @@ namespace GrainDb.Engine.Outcomes;
 internal sealed class TransactionRanges(
     ICatalog catalog,
     MetaRequests requests,
+    INodes nodes,
+    ILeaderHost host,
     RangeRouter router,
     FailoverFence fence
 ) : ITransactionRanges
@@ -24,15 +27,29 @@ internal sealed class TransactionRanges(
         string keyspace,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => await requests.FindKeyspaceAsync(keyspace, timeout, cancellationToken);
+    )
+    {
+        if (catalog.Current?.FindActive(keyspace) is { } known)
+            return known;
+        await nodes.LeaveSocketThreadAsync();
+        return await requests.FindKeyspaceAsync(keyspace, timeout, cancellationToken);
+    }
 
-    public ValueTask<ReadResult> ReadAsync(
+    /// <summary>
+    /// The API leaves the get of a transaction in the thread that serves its socket. It stays there only if a leader on
+    /// this node answers from memory.
+    /// </summary>
+    public async ValueTask<ReadResult> ReadAsync(
         string keyspace,
         RangeRead request,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) =>
-        RunAsync(
+    )
+    {
+        if (TryRead(keyspace, request) is { } atOnce)
+            return atOnce;
+        await nodes.LeaveSocketThreadAsync();
+        return await RunAsync(
             snapshot => snapshot.FindActive(keyspace)?.Find(request.Key.Span),
             range => router.Leader(range.Id).ReadAsync(request with { Generation = range.Generation }),
             RequestKind.Read,
@@ -40,6 +57,21 @@ internal sealed class TransactionRanges(
             cancellationToken,
             request.Reader?.Transaction ?? default
         );
+    }
+
+    private ReadResult? TryRead(string keyspace, RangeRead request)
+    {
+        var timing = router.Profiler.Begin(RangeRole.Leader, nameof(IKeyRange.ReadAsync));
+        if (
+            catalog.Current is not { } view
+            || fence.CheckTransaction(view, request.Reader?.Transaction ?? default) is not null
+            || view.FindActive(keyspace)?.Find(request.Key.Span) is not { } range
+            || host.FindLeader(range.Id)?.TryRead(request with { Generation = range.Generation }) is not { } result
+        )
+            return null;
+        timing.End();
+        return result;
+    }
 
     public ValueTask<ScanResult> ScanAsync(
         string keyspace,

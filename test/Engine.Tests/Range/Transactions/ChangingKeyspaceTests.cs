@@ -97,7 +97,7 @@ public sealed class ChangingKeyspaceTests : IDisposable
                 Assert.Null(
                     await transaction.WriteAsync(keyspace, ObservedTransaction.Put("a", "1"), Timeout, default)
                 );
-            return (await transaction.CommitAsync(null, Timeout, default)).Failure;
+            return (await transaction.CommitAsync(idempotency: null, Timeout, default)).Failure;
         });
 
     private TransactionStatus GiveUp(TransactionCoordinator transaction) =>

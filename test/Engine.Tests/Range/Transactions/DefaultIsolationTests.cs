@@ -48,7 +48,7 @@ public sealed class DefaultIsolationTests : IDisposable
             )
         );
 
-        var result = Run(() => one.CommitAsync(null, Timeout, default));
+        var result = Run(() => one.CommitAsync(idempotency: null, Timeout, default));
 
         Assert.Equal(isValidated ? ErrorCode.TransactionConflict : (ErrorCode?)null, result.Failure?.Code);
         Assert.Equal(isValidated, result.Failure?.Detail.Contains(Advice, StringComparison.Ordinal) ?? false);
@@ -63,7 +63,7 @@ public sealed class DefaultIsolationTests : IDisposable
         _cluster.Put("ordered", "a", "2");
         Write(one, "a");
 
-        var failure = Run(() => one.CommitAsync(null, Timeout, default)).Failure!;
+        var failure = Run(() => one.CommitAsync(idempotency: null, Timeout, default)).Failure!;
 
         Assert.Equal(ErrorCode.TransactionConflict, failure.Code);
         Assert.DoesNotContain(Advice, failure.Detail, StringComparison.Ordinal);
@@ -91,7 +91,7 @@ public sealed class DefaultIsolationTests : IDisposable
         if (writes)
             Write(one, "a");
 
-        var failure = Run(() => one.CommitAsync(null, Timeout, default)).Failure;
+        var failure = Run(() => one.CommitAsync(idempotency: null, Timeout, default)).Failure;
 
         Assert.Equal(expected, failure?.Code);
         Assert.Equal(expected is not null, failure?.Detail.Contains(Advice, StringComparison.Ordinal) ?? false);
@@ -117,7 +117,7 @@ public sealed class DefaultIsolationTests : IDisposable
         _cluster.Put(scanned, "m5", "1");
         Run(() => one.WriteAsync("ordered", ObservedTransaction.Put("a", "1", default), Timeout, default).AsTask());
 
-        Assert.Equal(isValidated, Run(() => one.CommitAsync(null, Timeout, default)).Failure is not null);
+        Assert.Equal(isValidated, Run(() => one.CommitAsync(idempotency: null, Timeout, default)).Failure is not null);
     }
 
     [Fact]

@@ -165,7 +165,15 @@ public sealed class QueueingTests : IDisposable
         Assert.Equal(first.Failure, _cluster.Run(_node, CommitAsync).Failure);
 
         Task<CommitResult> CommitAsync() =>
-            store.WriteAndCommitAsync(id, apiKeyId: null, writes, idempotency: null, Timeout, None);
+            store.WriteAndCommitAsync(
+                id,
+                apiKeyId: null,
+                writes,
+                unchangedSince: default,
+                idempotency: null,
+                Timeout,
+                None
+            );
     }
 
     [Fact]
@@ -213,6 +221,16 @@ public sealed class QueueingTests : IDisposable
                 null
             )),
         ];
-        return (await store.WriteAndCommitAsync(id, apiKeyId: null, writes, idempotency: null, Timeout, None)).Failure;
+        return (
+            await store.WriteAndCommitAsync(
+                id,
+                apiKeyId: null,
+                writes,
+                unchangedSince: default,
+                idempotency: null,
+                Timeout,
+                None
+            )
+        ).Failure;
     }
 }

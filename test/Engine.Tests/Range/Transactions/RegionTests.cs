@@ -175,7 +175,7 @@ public sealed class RegionTests : IDisposable
                 Assert.Null(
                     await transaction.WriteAsync("ordered", RangeRig.Put("k", "1"), Timeout, CancellationToken.None)
                 );
-                return await transaction.CommitAsync(null, Timeout, CancellationToken.None);
+                return await transaction.CommitAsync(idempotency: null, Timeout, CancellationToken.None);
             },
             AtOnce
         );

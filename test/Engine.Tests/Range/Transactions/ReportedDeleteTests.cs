@@ -34,7 +34,9 @@ public sealed class ReportedDeleteTests : IDisposable
 
         _cluster.World.RunUntil(() => false, TimeSpan.FromSeconds(2));
 
-        Assert.Null(_cluster.Run(_node, async () => await one.CommitAsync(null, Timeout, default)).Failure);
+        Assert.Null(
+            _cluster.Run(_node, async () => await one.CommitAsync(idempotency: null, Timeout, default)).Failure
+        );
     }
 
     [Fact]

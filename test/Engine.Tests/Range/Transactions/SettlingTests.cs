@@ -27,7 +27,7 @@ public sealed class SettlingTests : IDisposable
 
         Assert.Equal(TransactionStatus.Aborted, one.View.Status);
         Assert.Null(_cluster.Newest("ordered", "a"));
-        var again = _cluster.Run(_node, () => one.CommitAsync(null, Soon, default));
+        var again = _cluster.Run(_node, () => one.CommitAsync(idempotency: null, Soon, default));
         Assert.Equal(Outcome.NotApplied, again.Failure!.Outcome);
     }
 
@@ -53,7 +53,9 @@ public sealed class SettlingTests : IDisposable
         var one = Begin();
         Make(cut);
         var committing = default(CommitResult);
-        _node.Process.Start(async () => committing = await one.CommitAsync(null, TimeSpan.FromSeconds(10), default));
+        _node.Process.Start(async () =>
+            committing = await one.CommitAsync(idempotency: null, TimeSpan.FromSeconds(10), default)
+        );
         Pass(TimeSpan.FromSeconds(1));
         _cluster.Put("ordered", "a", "another");
 
@@ -73,7 +75,9 @@ public sealed class SettlingTests : IDisposable
         var one = Begin();
         Make(Cut.Requests);
         var committing = default(CommitResult);
-        _node.Process.Start(async () => committing = await one.CommitAsync(null, TimeSpan.FromSeconds(10), default));
+        _node.Process.Start(async () =>
+            committing = await one.CommitAsync(idempotency: null, TimeSpan.FromSeconds(10), default)
+        );
         Pass(TimeSpan.FromSeconds(1));
         _node.Reach.SplitsLeft = 1;
 
@@ -119,7 +123,7 @@ public sealed class SettlingTests : IDisposable
     {
         var one = Begin();
         Make(cut);
-        var result = _cluster.Run(_node, () => one.CommitAsync(null, TimeSpan.FromSeconds(1), default));
+        var result = _cluster.Run(_node, () => one.CommitAsync(idempotency: null, TimeSpan.FromSeconds(1), default));
         Assert.Equal((ErrorCode.OutcomeUnknown, Outcome.Unknown), (result.Failure!.Code, result.Failure.Outcome));
         _cluster.Network.Heal();
         Assert.True(

@@ -333,7 +333,8 @@ public sealed class TransactionCoordinatorTests : IDisposable
         WriteCondition condition = default
     ) => Run(() => one.WriteAsync(keyspace, ObservedTransaction.Put(key, value, condition), Timeout, default).AsTask());
 
-    private CommitResult Commit(TransactionCoordinator one) => Run(() => one.CommitAsync(null, Timeout, default));
+    private CommitResult Commit(TransactionCoordinator one) =>
+        Run(() => one.CommitAsync(idempotency: null, Timeout, default));
 
     private List<string> ScanAll(TransactionCoordinator one, string keyspace, ScanQuery query, int limit)
     {

@@ -53,7 +53,7 @@ internal sealed class ObservedTransaction(TransactionCoordinator transaction, Is
 
     public async Task<CommitResult> CommitAsync(Func<long> now, TimeSpan? timeout = null)
     {
-        Result = await transaction.CommitAsync(null, timeout ?? Timeout, CancellationToken.None);
+        Result = await transaction.CommitAsync(idempotency: null, timeout ?? Timeout, CancellationToken.None);
         AnsweredAt = now();
         return Result;
     }
