@@ -84,6 +84,7 @@ internal static class EngineServices
         services.Offer(node => node.Moves.Room);
         services.Offer(node => node.Moves.Sizes);
         services.Offer(node => node.Moves.Splits);
+        services.Offer(node => node.Colocation.Meter);
         services.Offer(node => node.Repairs.Surveys);
         services.Offer(node => node.Repairs.Remains);
         services.Offer(node => node.Repairs.Failover);
@@ -143,6 +144,11 @@ internal static class EngineServices
                 provider.GetRequiredService<IFatalErrorHandler>().OnFatalException(typeof(DirectoryOwnership), reason),
             Nodes = provider.GetRequiredService<INodes>(),
             MeasureRequestCost = provider.GetRequiredService<ProcessorLoad>().MeasureRequestCost,
+            Processors = new(
+                provider.GetRequiredService<ILocalSiloDetails>().SiloAddress.Endpoint.Address.ToString(),
+                Environment.ProcessorCount,
+                static () => Environment.CpuUsage.TotalTime
+            ),
             Profiler = provider.GetRequiredService<RequestProfiler>(),
             Logs = provider.GetRequiredService<ILoggerFactory>(),
             Taps = provider.GetRequiredService<NodeTaps>(),

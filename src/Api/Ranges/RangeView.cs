@@ -91,6 +91,18 @@ internal sealed record RangeView
     [Description("The node that leads; null when none does.")]
     public required string? Leader { get; init; }
 
+    [Description("Why another node than the primary, which is the first replica, leads. Else absent.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? LeaderReason { get; init; }
+
+    [Description("The other ranges of its group, which commit together and so get one leader node. Else absent.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<long>? ColocatedWith { get; init; }
+
+    [Description("True if an operator has chosen its primary, so that no group moves its leader. Else absent.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Pinned { get; init; }
+
     public required ulong? Epoch { get; init; }
 
     [Description("Keys with at least one retained version; null while the range is not in memory.")]
@@ -154,6 +166,9 @@ internal sealed record RangeView
             End64 = Base64Of(range.End),
             Generation = range.Generation,
             Leader = status.Leader,
+            LeaderReason = status.LeaderReason,
+            ColocatedWith = status.ColocatedWith?.Select(other => other.Value).ToList(),
+            Pinned = range.IsPinned ? true : null,
             Epoch = status.Family == KeyspaceFamily.Strong ? status.Epoch.Value : null,
             Keys = status.Keys < 0 ? null : status.Keys,
             Bytes = status.Bytes < 0 ? null : status.Bytes,

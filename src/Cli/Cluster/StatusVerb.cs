@@ -37,6 +37,9 @@ internal sealed class StatusVerb()
             : degraded > 0 || up < nodes.Count ? RangeHealth.Degraded
             : RangeHealth.Healthy;
         List<JsonElement> unhealthyRanges = [.. ranges[RangeHealth.Unavailable], .. ranges[RangeHealth.Degraded]];
+        var colocatedRanges = answers[1]
+            .Items("ranges")
+            .FindAll(range => range.Member("colocatedWith") is { ValueKind: JsonValueKind.Array });
         JsonElement? backups = answers[0].Member("backups") is { ValueKind: JsonValueKind.Object } told ? told : null;
 
         context.Output.Result(
@@ -51,6 +54,7 @@ internal sealed class StatusVerb()
                     unavailable,
                 },
                 unhealthyRanges,
+                colocatedRanges,
                 operations,
                 backups,
                 warnings = answers[0].Items("warnings"),
@@ -69,6 +73,7 @@ internal sealed class StatusVerb()
             PrintLoad(context.Output, nodes);
             PrintStorage(context.Output, nodes);
             PrintRanges(context.Output, unhealthyRanges, judge);
+            PrintMovedLeaders(context.Output, colocatedRanges);
             if (operations.Count > 0)
                 context.Output.Line();
             operations.ForEach(operation => context.Output.Line(Operations.Describe(operation)));
@@ -184,6 +189,28 @@ internal sealed class StatusVerb()
 
             string Size(string name) => Shown.Size(Number(name));
         }
+    }
+
+    private static void PrintMovedLeaders(Output output, List<JsonElement> colocated)
+    {
+        var moved = colocated.FindAll(range => range.Text("leaderReason").Length > 0);
+        if (moved.Count == 0)
+            return;
+        output.Line();
+        using (var table = output.Table("RANGE", "KEYSPACE", "PRIMARY", "LEADER", "WHY"))
+        {
+            foreach (var range in moved.Take(MaxShownRanges))
+                table.Add(
+                    range.Text("id"),
+                    range.Text("keyspace"),
+                    range.Items("replicas")[0].Text("node"),
+                    range.Text("leader"),
+                    range.Text("leaderReason")
+                );
+        }
+
+        if (moved.Count > MaxShownRanges)
+            output.Line($"and {moved.Count - MaxShownRanges} more; --json lists all");
     }
 
     private static void PrintRanges(Output output, List<JsonElement> ranges, RangeHealth judge)

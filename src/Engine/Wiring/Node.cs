@@ -32,6 +32,7 @@ internal sealed class Node : IDisposable
         Queries = new(host, Replicas, Control, Requests);
         Partitions = new(host, Replicas, Control, Mail);
         Moves = new(host, Replicas, Control);
+        Colocation = new(host, Replicas, Control, Requests);
         Repairs = new(host, Replicas, Control, Requests);
         Maintenance = new(host, Replicas, Control);
         Topology = new(host, Replicas, Control, Moves);
@@ -76,6 +77,7 @@ internal sealed class Node : IDisposable
             .. Topology.Loops,
             .. Backups.Loops,
             .. jobs.Select(job => new JobDriver(job, host.Nodes, Control.Catalog, host.Control, host.Time, host.Logs)),
+            Colocation.Loop,
         ];
     }
 
@@ -94,6 +96,8 @@ internal sealed class Node : IDisposable
     public PartitionParts Partitions { get; }
 
     public MoveParts Moves { get; }
+
+    public ColocationParts Colocation { get; }
 
     public RepairParts Repairs { get; }
 

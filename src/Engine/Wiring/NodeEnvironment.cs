@@ -2,6 +2,7 @@ using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Jobs.Colocation;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Partitions;
 using GrainDb.Engine.Replication;
@@ -86,6 +87,8 @@ internal sealed record NodeEnvironment
     /// since the last call.
     /// </summary>
     public required Func<double, double> MeasureRequestCost { get; init; }
+
+    public required HostProcessors Processors { get; init; }
 
     public required RequestProfiler Profiler { get; init; }
 

@@ -54,14 +54,14 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor healt
         // others first.
         if (range == RangeId.Meta && !CatalogRange.IsFormed(descriptor))
             throw new PlacementUnavailableException("this node does not know yet where the catalog is");
-        if (Find(descriptor.Nodes, compatible) is { } silo)
+        if (Find(descriptor.Candidates, compatible) is { } silo)
             return silo;
 
         // A caller in another region may know sooner that the range has moved here. The catalog cannot be asked
         // while it waits for its own placement.
         if (range != RangeId.Meta && await catalog.TryRefreshAsync(RefreshTimeout, CancellationToken.None))
             descriptor = DescriptorOf(range);
-        return Find(descriptor.Nodes, compatible) ?? throw NoSiloException(descriptor);
+        return Find(descriptor.Candidates, compatible) ?? throw NoSiloException(descriptor);
     }
 
     private static string? Pin(GrainId grain)
@@ -86,7 +86,7 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor healt
             .FirstOrDefault(silo => silo is not null && compatible.Contains(silo));
 
     private PlacementUnavailableException NoSiloException(RangeDescriptor range) =>
-        health.View.FirstToLead(range.Nodes) is { } live
+        health.View.FirstToLead(range.Candidates) is { } live
             ? PlacementUnavailableException.Elsewhere(
                 $"the node that was called expects range {range.Id} on node {live}, and cannot send the call there"
             )

@@ -96,6 +96,8 @@ internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonito
 
     public Task<ReplicaSize[]> MeasureAsync(string node) => On(node).MeasureAsync();
 
+    public Task<CommitLoad> GetCommitLoadAsync(string node) => On(node).GetCommitLoadAsync();
+
     public Task<Failure?> CreateReplicasAsync(string node, ReplicaCreation creation) =>
         On(node).CreateReplicasAsync(creation);
 

@@ -17,6 +17,6 @@ internal sealed class RangeHomes(CatalogCache catalog, HealthMonitor health, Loc
             return null;
         return health.View.FindCutOff(range.Replicas) is { } region
             ? throw PlacementUnavailableException.OfRegion(region)
-            : health.View.FirstToLead(range.Nodes);
+            : health.View.FirstToLead(range.Candidates);
     }
 }

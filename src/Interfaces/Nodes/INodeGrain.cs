@@ -139,6 +139,10 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("measure"), ResponseTimeout("00:00:05")]
     Task<ReplicaSize[]> MeasureAsync();
 
+    /// <summary>Tells this node's joint commits and load since the last call. Nodes before 0.8.0 lack it.</summary>
+    [Alias("commit-load"), ResponseTimeout("00:00:02")]
+    Task<CommitLoad> GetCommitLoadAsync();
+
     /// <summary>
     /// Tells the snapshots of this node's readers of some ranges. Opens idle ones, and leaves out those without a
     /// complete snapshot.

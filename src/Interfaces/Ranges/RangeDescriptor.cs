@@ -15,7 +15,9 @@ namespace GrainDb.Interfaces.Ranges;
 /// <param name="Generation">
 /// Grows when requests routed by the old descriptor would be wrong. A new order of preference does not change it.
 /// </param>
-/// <param name="Replicas">In order of preference: the replica on the first live node should lead.</param>
+/// <param name="Replicas">
+/// In order of preference. The first is the primary, which leads unless <see cref="Candidates"/> says otherwise.
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.range-descriptor")]
 public sealed record RangeDescriptor(
     [property: Id(0)] RangeId Id,
@@ -54,6 +56,30 @@ public sealed record RangeDescriptor(
     /// <summary>Of a strong range that has taken the intervals of empty ranges; otherwise null.</summary>
     [Id(11), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RangeGrowth? Growth { get; init; }
+
+    /// <summary>The node that an operator has made the primary; null if none has. See <see cref="IsPinned"/>.</summary>
+    [Id(12), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? PinnedOn { get; init; }
+
+    /// <summary>
+    /// The node that should lead the range together with those that it commits with; null for none. It is not stored:
+    /// each view of the catalog derives it from the row of these groups.
+    /// </summary>
+    [Id(13), JsonIgnore]
+    public string? ColocatedOn { get; init; }
+
+    /// <summary>Whether an operator has chosen the primary, so that no group takes the leader elsewhere.</summary>
+    [JsonIgnore]
+    public bool IsPinned => PinnedOn is not null && PinnedOn == Replicas[0].Node;
+
+    /// <summary>The voters in the order in which they should lead. Campaigns, searches and handovers use it.</summary>
+    [JsonIgnore]
+    public ReplicaDescriptor[] LeaderOrder =>
+        ColocatedOn is null ? Replicas : [.. Replicas.OrderBy(replica => replica.Node != ColocatedOn)];
+
+    /// <summary>The nodes of <see cref="LeaderOrder"/>.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> Candidates => LeaderOrder.Select(replica => replica.Node);
 
     /// <summary>The routing key that places it on the ring. It never changes, so a range that grows stays.</summary>
     [JsonIgnore]

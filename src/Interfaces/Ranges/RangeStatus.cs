@@ -111,6 +111,14 @@ public sealed record RangeStatus
     [Id(15)]
     public string? WaitingFor { get; init; }
 
+    /// <summary>The other ranges of its group, which one node should lead; null if it is in none.</summary>
+    [Id(16)]
+    public RangeId[]? ColocatedWith { get; init; }
+
+    /// <summary>Why another node than its primary leads; null if the primary does, or no node.</summary>
+    [Id(17)]
+    public string? LeaderReason { get; init; }
+
     /// <summary>
     /// The oldest transactions that have been prepared for more than a second; null if there are none.
     /// </summary>

@@ -23,13 +23,16 @@ public sealed class LeaderTransferTests
     }
 
     [Fact]
-    public async Task An_order_that_is_right_is_left_alone_and_the_range_is_asked_all_the_same()
+    public async Task A_primary_is_pinned_once_and_the_range_is_asked_each_time()
     {
-        var ranges = new FakeRanges("n4") { Meta = { BeforeWrite = () => Assert.Fail("nothing is to be written") } };
+        var ranges = new FakeRanges("n4");
 
         await ViewOf(ranges).TransferLeaderAsync(FakeRanges.Left, "n1", TestContext.Current.CancellationToken);
+        ranges.Meta.BeforeWrite = () => Assert.Fail("nothing is to be written");
+        await ViewOf(ranges).TransferLeaderAsync(FakeRanges.Left, "n1", TestContext.Current.CancellationToken);
 
-        Assert.Equal(["n1"], ranges.Leader(FakeRanges.Left).Transfers);
+        Assert.True(ranges.Meta.Range(FakeRanges.Left).IsPinned);
+        Assert.Equal(["n1", "n1"], ranges.Leader(FakeRanges.Left).Transfers);
     }
 
     [Fact]

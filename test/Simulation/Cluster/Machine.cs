@@ -65,6 +65,9 @@ internal sealed class Machine
     /// <summary>Bound of a disk that is slow; zero for one that is not.</summary>
     public TimeSpan SlowestDisk { get; set; }
 
+    /// <summary>What its one processor has worked. Only a run that wants a load adds to it.</summary>
+    public TimeSpan ProcessorTime { get; set; }
+
     public bool FailNextSync { get; set; }
 
     /// <summary>Whether a call on a file may have failed.</summary>

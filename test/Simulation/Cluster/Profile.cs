@@ -284,6 +284,9 @@ internal sealed record Profile
     /// <summary>Whether empty ranges go. Nodes then collect garbage several times a second.</summary>
     public bool MergesRanges { get; init; }
 
+    /// <summary>Whether the balancer asks for the nodes' load, and moves leaders that commit together.</summary>
+    public bool ColocatesLeaders { get; init; }
+
     /// <summary>Whether nodes drop claims, and choose anchors at random. No promise may depend on either.</summary>
     public bool SpoilsHints { get; init; } = true;
 

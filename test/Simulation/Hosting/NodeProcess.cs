@@ -82,6 +82,7 @@ internal sealed class NodeProcess
                 EventualCarrier = Calls,
                 Secrets = () => (ulong)random.NextInt64(),
                 MeasureRequestCost = static _ => 0.25,
+                Processors = new(Name, Count: 1, () => machine.ProcessorTime),
                 Profiler = RequestProfiler.None,
                 Logs = new NodeLog(machine, Process),
                 Taps = new()
@@ -185,6 +186,7 @@ internal sealed class NodeProcess
             .. profile.IndexBatch == 0 ? Node.Queries.Loops : [],
             .. profile.MaxRangeBytes == long.MaxValue ? Node.Topology.Loops : [],
             .. profile.Backups is null ? Node.Backups.Loops : [],
+            .. profile.ColocatesLeaders ? Array.Empty<BackgroundLoop>() : [Node.Colocation.Loop],
         ];
 
     /// <summary>The node's settings for its row. A row that has them keeps its object, and so stays equal.</summary>

@@ -102,6 +102,9 @@ internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, 
     public Task<ReplicaSize[]> MeasureAsync(string node) =>
         CallAsync(node, "measure", there => there.Node.Endpoint.MeasureAsync());
 
+    public Task<CommitLoad> GetCommitLoadAsync(string node) =>
+        AskAsync(node, "commit load", there => there.Node.Colocation.Meter.Measure());
+
     public Task<Failure?> CreateReplicasAsync(string node, ReplicaCreation creation) =>
         CallAsync(node, "create replicas", there =>
         {

@@ -124,7 +124,7 @@ function details(range) {
     const { keyspace } = range;
     return facts({
         Keyspace: [to('ranges', { keyspace }, text(keyspace)), ` (${range.family})`],
-        Leader: leaderOf(range),
+        Leader: range.leaderReason ? [leaderOf(range), ', because ', text(range.leaderReason)] : leaderOf(range),
         'From routing key': start ? h('code', text(start)) : 'the beginning',
         'Up to': end ? h('code', text(end)) : 'the end',
         Keys: number(range.keys),

@@ -59,8 +59,38 @@ internal sealed class CatalogSnapshot
         _dependents = ranges
             .SelectMany(range => range.EarlierCopies ?? [], (range, copy) => (copy.Replica.Id, Range: range))
             .ToLookup(pair => pair.Id, pair => pair.Range);
+        _keyspaces = MapKeyspaces(rows, ranges);
+        _ranges = ranges.ToFrozenDictionary(range => range.Id);
+        _moves = rows.Moves.Where(move => _ranges.ContainsKey(move.Range)).ToFrozenDictionary(move => move.Range);
+        _splits = rows.Splits.ToFrozenDictionary(split => split.Range);
+        _splitsByNew = rows.Splits.ToFrozenDictionary(split => split.New.Id);
+        DeletedMoves = [.. rows.Moves.Select(move => move.Range).Where(range => !_ranges.ContainsKey(range))];
+
+        // Which members of the groups count depends on all of the above.
+        LeaderGroups = rows.Colocation?.Groups ?? [];
+        if (rows.Colocation?.FindColocated(this).ToDictionary(range => range.Id) is { Count: > 0 } colocated)
+        {
+            var led = ranges.ConvertAll(range => colocated.GetValueOrDefault(range.Id, range));
+            _keyspaces = MapKeyspaces(rows, led);
+            _ranges = led.ToFrozenDictionary(range => range.Id);
+        }
+
+        Regions =
+        [
+            .. (catalog.Regions ?? []).Union(
+                ranges
+                    .Where(range => range.Id == RangeId.Meta)
+                    .Select(range => RegionOf(range.Replicas[0].Node))
+                    .OfType<string>(),
+                StringComparer.Ordinal
+            ),
+        ];
+    }
+
+    private FrozenDictionary<string, KeyspaceMap> MapKeyspaces(Rows rows, List<RangeDescriptor> ranges)
+    {
         var byKeyspace = ranges.ToLookup(range => range.Keyspace);
-        _keyspaces = keyspaces.ToFrozenDictionary(
+        return rows.Keyspaces.ToFrozenDictionary(
             row => row.Keyspace.Name,
             row => new KeyspaceMap(row, byKeyspace[row.Keyspace.Name])
             {
@@ -73,22 +103,6 @@ internal sealed class CatalogSnapshot
                     ?? Timestamp.Zero,
             }
         );
-        _ranges = ranges.ToFrozenDictionary(range => range.Id);
-        _moves = rows.Moves.Where(move => _ranges.ContainsKey(move.Range)).ToFrozenDictionary(move => move.Range);
-        _splits = rows.Splits.ToFrozenDictionary(split => split.Range);
-        _splitsByNew = rows.Splits.ToFrozenDictionary(split => split.New.Id);
-        DeletedMoves = [.. rows.Moves.Select(move => move.Range).Where(range => !_ranges.ContainsKey(range))];
-
-        Regions =
-        [
-            .. (catalog.Regions ?? []).Union(
-                ranges
-                    .Where(range => range.Id == RangeId.Meta)
-                    .Select(range => RegionOf(range.Replicas[0].Node))
-                    .OfType<string>(),
-                StringComparer.Ordinal
-            ),
-        ];
     }
 
     private sealed class Rows
@@ -120,6 +134,8 @@ internal sealed class CatalogSnapshot
         public List<SuccessionRow> Successions { get; } = [];
 
         public BalancerRow? Balancer { get; set; }
+
+        public ColocationRow? Colocation { get; set; }
 
         public RestoredFromRow? RestoredFrom { get; set; }
 
@@ -211,6 +227,9 @@ internal sealed class CatalogSnapshot
 
     /// <summary>Null before ranges were spread for the first time.</summary>
     public BalancerRow? Balancer { get; }
+
+    /// <summary>As stored. Only the members with <see cref="RangeDescriptor.ColocatedOn"/> count.</summary>
+    public IReadOnlyList<LeaderGroup> LeaderGroups { get; }
 
     /// <summary>Ranges that are not where they should be, or have left replicas behind.</summary>
     public IReadOnlyList<MoveRow> Moves => _moves.Values;
@@ -428,6 +447,9 @@ internal sealed class CatalogSnapshot
                     break;
                 case "" when key == MetaRows.BalancerKey:
                     known.Balancer = row.As<BalancerRow>();
+                    break;
+                case "" when key == MetaRows.ColocationKey:
+                    known.Colocation = row.As<ColocationRow>();
                     break;
                 case "" when key == MetaRows.RestoredFromKey:
                     known.RestoredFrom = row.As<RestoredFromRow>();

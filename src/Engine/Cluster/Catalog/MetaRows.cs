@@ -189,6 +189,7 @@ internal static class MetaRows
     public const string SweepPrefix = "sweep/";
     public const string GiveUpPrefix = "giveup/";
     public const string BalancerKey = "balancer";
+    public const string ColocationKey = "colocation";
     public const string RestoredFromKey = "restoredfrom";
     public const string BackupInventoryKey = "backupinventory";
     public const string FirstKeyKey = "firstkey";
@@ -257,6 +258,7 @@ internal static class MetaRows
 [JsonSerializable(typeof(BackupInventory))]
 [JsonSerializable(typeof(OperationRow))]
 [JsonSerializable(typeof(BalancerRow))]
+[JsonSerializable(typeof(ColocationRow))]
 [JsonSerializable(typeof(PlanRow))]
 [JsonSerializable(typeof(FailoverRow))]
 [JsonSerializable(typeof(SuccessionRow))]

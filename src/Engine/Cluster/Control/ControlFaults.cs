@@ -52,6 +52,14 @@ internal static class ControlFaults
         NoDemandAfterSplit = new(),
         // A write of the catalog does not depend on what was read.
         UnconditionalCatalog = new(),
+        // Leaders move to one node after the first round in which their ranges commit together.
+        ColocateAtOnce = new(),
+        // A group of leaders gets a node whatever the load of that node is.
+        ColocateWithoutRoom = new(),
+        // A group of leaders that has just been formed moves again when it grows.
+        MoveYoungGroups = new(),
+        // A group of leaders that has ended is formed again without a pause.
+        RegroupAtOnce = new(),
         // A recovery begins from any replica that remains, and not from the one with the newest log.
         AnySource = new();
 }

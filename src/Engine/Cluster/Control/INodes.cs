@@ -104,6 +104,8 @@ internal interface INodes
 
     Task<ReplicaSize[]> MeasureAsync(string node);
 
+    Task<CommitLoad> GetCommitLoadAsync(string node);
+
     Task<Failure?> CreateReplicasAsync(string node, ReplicaCreation creation);
 
     Task<Failure?> RemoveReplicaAsync(string node, RangeId range, Guid replica, Epoch epoch);

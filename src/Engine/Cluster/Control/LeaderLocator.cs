@@ -23,7 +23,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
             hint.Leader is { } silent && health[silent].IsUp
                 ? FoundSince(range.Id, now - hint.LeaseOverFor)
                 : (FoundSince(range.Id, TimeSpan.MinValue) is { } found && health[found].IsUp ? found : null)
-                    ?? health.FirstToLead(range.Nodes);
+                    ?? health.FirstToLead(range.Candidates);
         return node is not null && health[node].Liveness == Liveness.Answering ? node : null;
     }
 
@@ -138,7 +138,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
     /// Only the catalog's leader could tell that the catalog has moved, so any node may be that leader.
     /// </summary>
     private static IEnumerable<string> NodesOf(Search search, HealthView health) =>
-        search.Range.Id == RangeId.Meta && search.AsksAll ? health.Up : health.Rank(search.Range.Nodes);
+        search.Range.Id == RangeId.Meta && search.AsksAll ? health.Up : health.Rank(search.Range.Candidates);
 
     /// <summary>The leader with the newest epoch, and whether a node campaigns. A candidate has no epoch yet.</summary>
     private (string? Leader, bool IsElecting) ReadReports(Search search, HealthView health, TimeSpan now)
@@ -158,7 +158,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
     /// </summary>
     private string? NextCandidate(Search search, string? silent, HealthView health) =>
         health
-            .Rank(search.Range.Nodes)
+            .Rank(search.Range.Candidates)
             .OrderBy(node => health[node].IsSuspected || (node == silent && reports.Find(node, search.Since) is null))
             .ThenBy(node => search.AskedAt.GetValueOrDefault(node, TimeSpan.MinValue))
             .ThenBy(node => node != FoundSince(search.Range.Id, search.Since - options.SearchTime))

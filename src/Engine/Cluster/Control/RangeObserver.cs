@@ -12,7 +12,7 @@ internal sealed class RangeObserver(INodes nodes, ILeaderHost host, ICatalog cat
     {
         var facts = new RangeFacts(
             nodes.Self,
-            catalog.Find(range)?.Replicas ?? [],
+            catalog.Find(range)?.LeaderOrder ?? [],
             ReplicaFacts.Of(host.FindOpen(range), leader, nodes.Health),
             nodes.Health
         )

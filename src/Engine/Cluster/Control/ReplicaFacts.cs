@@ -36,7 +36,10 @@ internal sealed record ReplicaFacts
     /// <summary>A leader's followers that have all records, sound runs, and room on their disks.</summary>
     public ReplicaDescriptor[] CaughtUp { get; init; } = [];
 
-    /// <summary>Those of <see cref="CaughtUp"/> whose memory is full.</summary>
+    /// <summary>Those that lack only the newest batch. Under full load one is always on its way.</summary>
+    public ReplicaDescriptor[] KeepingUp { get; init; } = [];
+
+    /// <summary>Those of <see cref="CaughtUp"/> and <see cref="KeepingUp"/> whose memory is full.</summary>
     public ReplicaDescriptor[] WithFullMemory { get; init; } = [];
 
     /// <summary>Does not take a healthy follower's gate: one replica that loads must not delay all ranges.</summary>
@@ -72,6 +75,10 @@ internal sealed record ReplicaFacts
     {
         var configuration = leader.Configuration;
         ReplicaDescriptor[] caughtUp = [.. configuration.Members.Where(member => leader.IsCaughtUp(member.Id))];
+        ReplicaDescriptor[] keepingUp =
+        [
+            .. configuration.Members.Where(member => !caughtUp.Contains(member) && leader.KeepsUp(member.Id)),
+        ];
         return new()
         {
             State = LeaderState.Leading,
@@ -79,7 +86,8 @@ internal sealed record ReplicaFacts
             IsDiskFull = leader.FullReason is not null,
             IsDamaged = leader.Replica.HasDamagedRun,
             CaughtUp = caughtUp,
-            WithFullMemory = Array.FindAll(caughtUp, member => leader.IsMemoryFull(member.Id)),
+            KeepingUp = keepingUp,
+            WithFullMemory = [.. caughtUp.Concat(keepingUp).Where(member => leader.IsMemoryFull(member.Id))],
         };
     }
 }

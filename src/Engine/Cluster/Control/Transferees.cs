@@ -70,8 +70,10 @@ internal static class Transferees
         if (health[first].IsSettling && health.CanLead(facts.Self))
             return null;
 
-        // A node with full memory would refuse the writes that this one takes.
         var voter = facts.Order.First(each => each.Node == first);
-        return facts.Replica.CaughtUp.Contains(voter) && !facts.Replica.WithFullMemory.Contains(voter) ? first : null;
+        var isReady = facts.Replica.CaughtUp.Contains(voter) || facts.Replica.KeepingUp.Contains(voter);
+
+        // A node with full memory would refuse the writes that this one takes.
+        return isReady && !facts.Replica.WithFullMemory.Contains(voter) ? first : null;
     }
 }

@@ -222,7 +222,15 @@ internal static class OperationRows
     public static RangeDescriptor WithOrder(RangeDescriptor range, IReadOnlyList<string> target)
     {
         var ordered = range.Replicas.OrderBy(replica => PlaceOf(target, replica.Node)).ToArray();
-        return ordered.AsSpan().SequenceEqual(range.Replicas) ? range : range with { Replicas = ordered };
+        if (ordered.AsSpan().SequenceEqual(range.Replicas))
+            return range;
+
+        // An operator's choice ends with its primary, and must not return if that node comes first again.
+        return range with
+        {
+            Replicas = ordered,
+            PinnedOn = ordered[0] == range.Replicas[0] ? range.PinnedOn : null,
+        };
     }
 
     /// <summary>Behind all others where it is not among them.</summary>

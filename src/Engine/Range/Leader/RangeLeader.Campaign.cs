@@ -69,6 +69,9 @@ internal sealed partial class RangeLeader
     /// <summary>Whether a voter has everything that this leader has sent.</summary>
     public bool IsCaughtUp(Guid replica) => _leadership.Log?.IsCaughtUp(replica) ?? false;
 
+    /// <inheritdoc cref="ReplicatedLog.KeepsUp"/>
+    public bool KeepsUp(Guid replica) => _leadership.Log?.KeepsUp(replica) ?? false;
+
     /// <summary>Whether another replica has said that its node's memory is full.</summary>
     public bool IsMemoryFull(Guid replica) => _leadership.Log?.Room.IsMemoryFull(replica) ?? false;
 

@@ -112,6 +112,13 @@ internal sealed partial class ReplicatedLog
                 && peer is { LastOutcome: AppendOutcome.Accepted, Detail: null };
     }
 
+    /// <summary>Whether a replica lacks at most the newest batch, and its disk has room.</summary>
+    public bool KeepsUp(Guid replica)
+    {
+        lock (_gate)
+            return IsWithinOneBatch(replica) && _peers[replica].Detail is null;
+    }
+
     /// <summary>
     /// Changes the voters. One change at a time. A failed change may still happen: the next leader finishes a joint
     /// configuration that is in the log.

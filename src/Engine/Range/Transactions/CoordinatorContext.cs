@@ -112,6 +112,8 @@ internal sealed record CoordinatorContext
 
     internal Contention Contention { get; init; } = new();
 
+    internal JointCommits JointCommits { get; } = new();
+
     /// <summary>The range whose leader queues the claims of a key; null for none.</summary>
     internal Func<ConflictKey, RangeId?> QueueOf { get; init; } = static _ => null;
 

@@ -210,14 +210,20 @@ internal sealed class DistributedCommit
     private async Task<CommitOutcome> FinishAsync(CommitOutcome outcome)
     {
         if (_others.Length > 0 && outcome.Status == TransactionStatus.Committed)
+        {
             _ = TransactionRecovery.FinishAsync(
                 _context.Resolutions,
                 new Resolution(_transaction, outcome.CommitTimestamp),
                 _otherRanges,
                 _anchor.Range
             );
+            _context.JointCommits.Count(_anchor, _others);
+        }
         else if (outcome.Status == TransactionStatus.Aborted)
+        {
             await AbandonAsync(_otherRanges);
+        }
+
         if (outcome.Status == TransactionStatus.Committed && IsAwaited)
             Hurry(_otherRanges);
         return outcome;

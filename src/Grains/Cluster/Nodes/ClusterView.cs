@@ -232,12 +232,14 @@ internal sealed partial class ClusterView(
                 throw Failed(ErrorCode.Unavailable, $"node {target} is down");
 
             // The first replica is the preferred leader, also after restarts. Routes stay valid, so the generation does
-            // not change.
-            if (descriptor.Replicas[0] == wanted)
+            // not change. The ranges of system keyspaces are in no group of leaders, and so need no mark.
+            var pin = snapshot.FindKeyspace(descriptor.Keyspace) is { Keyspace.IsSystem: false } ? target : null;
+            if (descriptor.Replicas[0] == wanted && descriptor.PinnedOn == pin)
                 return [];
             var preferred = descriptor with
             {
                 Replicas = [wanted, .. descriptor.Replicas.Where(replica => replica != wanted)],
+                PinnedOn = pin,
             };
             return [MetaChange.Put(MetaRows.RangeKey(range), preferred)];
         }

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Jobs.Colocation;
 using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
@@ -44,6 +45,7 @@ internal sealed class NodeGrain(
     RemainsSurveys remains,
     DamagedReplicas damaged,
     OverloadRefusals refusals,
+    CommitLoadMeter load,
     ClockWatch clocks,
     OpenTransactions transactions,
     HealthMonitor health,
@@ -110,6 +112,8 @@ internal sealed class NodeGrain(
     public Task<ReplicaProblem[]> CheckReplicasAsync(RangeId[] ranges) => Task.Run(() => replicas.CheckAsync(ranges));
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
+
+    public Task<CommitLoad> GetCommitLoadAsync() => Task.Run(load.Measure);
 
     public Task<ReaderSnapshots[]> SurveyReadersAsync(ReaderSurvey survey) =>
         Task.Run(() => surveys.SurveyReadersAsync(survey));

@@ -21,7 +21,8 @@ internal static class RangeStatusBuilder
         var few = PlacementPlanner.FindFewReplicas(snapshot).ToHashSet(StringComparer.Ordinal);
         return ranges.Select(range =>
             Build(range, snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Family ?? KeyspaceFamily.Strong, reports)
-                .WithAnchorRegions(snapshot) with
+                .WithAnchorRegions(snapshot)
+                .WithLeaderReason(snapshot) with
             {
                 LacksReadersIn = FindRegionsWithoutCopy(snapshot, range, reports),
                 HasFewReplicas = few.Contains(range.Keyspace),
@@ -126,6 +127,39 @@ internal static class RangeStatusBuilder
                 )
                 .ToArray(),
         };
+
+    /// <summary>Adds the range's group of leaders, and why another node than its primary leads.</summary>
+    private static RangeStatus WithLeaderReason(this RangeStatus status, CatalogSnapshot snapshot)
+    {
+        var range = status.Descriptor;
+        var partners = range.ColocatedOn is null
+            ? null
+            : snapshot
+                .LeaderGroups.First(group => group.Ranges.Contains(range.Id))
+                .Ranges.Where(other => other != range.Id && snapshot.FindRange(other)?.ColocatedOn is not null)
+                .ToArray();
+        return status with { ColocatedWith = partners, LeaderReason = ExplainLeader(status, snapshot, partners) };
+    }
+
+    private static string? ExplainLeader(RangeStatus status, CatalogSnapshot snapshot, RangeId[]? partners)
+    {
+        var range = status.Descriptor;
+        if (status.Leader is null || status.Leader == range.Replicas[0].Node)
+            return null;
+        if (status.Leader == range.ColocatedOn)
+            return partners switch
+            {
+                [var only] => $"it commits together with range {only}",
+                [_, ..] => $"it commits together with ranges {string.Join(", ", partners)}",
+                _ => "it has lately committed together with other ranges",
+            };
+        if (snapshot.FindMove(range.Id) is { IsReached: false })
+            return "it is moving to other nodes";
+        var preferred = range.Candidates.First();
+        return status.Replicas.Any(replica => replica.Node == preferred && Works(replica))
+            ? $"node {preferred} has not taken over yet"
+            : $"the replica on node {preferred} does not work";
+    }
 
     public static bool IsUnhealthy(RangeStatus status) =>
         status.LacksReplicas || status.LacksReadersIn is not null || !status.Replicas.All(Works);

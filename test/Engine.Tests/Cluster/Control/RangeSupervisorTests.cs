@@ -96,6 +96,13 @@ public sealed class RangeSupervisorTests
     }
 
     [Fact]
+    public void A_busy_leader_hands_over_to_a_node_that_lacks_only_the_newest_batch() =>
+        Assert.Equal(
+            "a",
+            Transferee(Facts with { Replica = _replica with { CaughtUp = [], KeepingUp = Voters[..2] } })
+        );
+
+    [Fact]
     public void A_full_leader_passes_over_a_dead_follower_that_had_everything()
     {
         Set("a", default);
