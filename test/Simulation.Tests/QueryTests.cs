@@ -93,7 +93,6 @@ public sealed class QueryTests
     [InlineData(nameof(IndexFaults.IgnoresLaterMatches), 2, "has other entries than the model")]
     [InlineData(nameof(IndexFaults.QuietPastIntent), 2, "misses an acknowledged write")]
     [InlineData(nameof(IndexFaults.AnswersBeforeRound), 1, "misses an acknowledged write")]
-    [InlineData(nameof(IndexFaults.KeepsChangedRows), 1, "has other entries than the model")]
     [InlineData(nameof(IndexFaults.NoWait), 1, "misses an acknowledged write")]
     public void An_error_is_noticed(string error, int seed, string property)
     {

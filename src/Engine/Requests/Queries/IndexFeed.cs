@@ -177,11 +177,9 @@ internal sealed class IndexFeed
     /// </summary>
     private List<RangeDescriptor[]> GroupByNode()
     {
-        var mayGroup = Ranges.Length > 1 && _context.MayAskRangesTogether;
-        var byNode = Ranges.ToLookup(
-            range => mayGroup ? _context.Router.GuessOtherLeader(range) : null,
-            StringComparer.Ordinal
-        );
+        if (Ranges.Length == 1 || !_context.MayAskRangesTogether)
+            return [.. Ranges.Chunk(1)];
+        var byNode = Ranges.ToLookup(_context.Router.GuessOtherLeader, StringComparer.Ordinal);
         return
         [
             .. byNode.Where(group => group.Key is not null).Select(group => group.ToArray()),

@@ -41,6 +41,9 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
     /// <summary>For a snapshot that is named, the nearest replica that has it will do.</summary>
     public ReadConsistency Nearest => new(ReadLevel.Eventual, default, default, Request.Consistency.LocalOnly);
 
+    /// <summary>The ordered and compared fields that have a type. Most queries have none.</summary>
+    private Field[] TypedFields { get; init; } = [];
+
     /// <param name="request">The query.</param>
     /// <param name="isLenient">If not, a typed query loses the types of its fields.</param>
     /// <exception cref="GrainDbException">It is wrong.</exception>
@@ -62,7 +65,10 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
         var query = new ParsedQuery(request, parser.ReadCondition(request.Where), parser.ReadOrder(request.OrderBy));
         _ = parser.ReadGroupBy(request.GroupBy);
         _ = parser.ReadSum(request.Sum);
-        return query with { IsLenient = isLenient };
+        if (!isLenient)
+            return query;
+        var fields = query.Order.Select(each => each.Field).Concat(query.Where.Compared);
+        return query with { IsLenient = true, TypedFields = [.. fields.Where(each => each.IsLenient)] };
 
         static byte[]? Strict(byte[]? json) => json is null ? null : StrictQuery.Of(json);
     }
@@ -73,14 +79,12 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
     /// <summary>The fields of an index, with the types that it gives them.</summary>
     public EntryFields WithOwnTypes(EntryFields stored)
     {
-        if (!IsLenient)
-            return stored;
-        var typed = Order.Select(each => each.Field).Concat(Where.Compared).Where(each => each.IsLenient);
-        return new(Array.ConvertAll(stored.Fields, WithType));
+        var typed = Array.FindAll(TypedFields, each => each.Path.Dialect == stored.Dialect);
+        return typed is [] ? stored : new(Array.ConvertAll(stored.Fields, WithType));
 
         Field WithType(Field field)
         {
-            foreach (var asked in typed.Where(each => each.Path.Dialect == stored.Dialect))
+            foreach (var asked in typed)
             {
                 if (field.WithTypeOf(asked) is var alike && alike.ReadsLike(asked))
                     return alike;
