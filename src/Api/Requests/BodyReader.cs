@@ -44,7 +44,8 @@ internal static class BodyReader
             reader.AdvanceTo(result.Buffer.End);
             if (filled == length)
             {
-                await SocketThreadMiddleware.LeaveAsync();
+                if (!SocketThreadMiddleware.IsShortBegin(context))
+                    await SocketThreadMiddleware.LeaveAsync();
                 return bytes;
             }
 

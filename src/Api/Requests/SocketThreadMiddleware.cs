@@ -12,7 +12,19 @@ namespace GrainDb.Api.Requests;
 /// </summary>
 internal sealed class SocketThreadMiddleware(RequestDelegate next)
 {
-    public Task InvokeAsync(HttpContext context) => IsReadOfOneKey(context) ? next(context) : InPoolAsync(context);
+    /// <summary>Enough for a begin that reads a key of some hundred bytes.</summary>
+    private const int MaxBeginBytes = 1024;
+
+    public Task InvokeAsync(HttpContext context) =>
+        IsReadOfOneKey(context) || IsShortBegin(context) ? next(context) : InPoolAsync(context);
+
+    /// <summary>
+    /// Whether it begins a transaction, which is usually little more than a get. Its handler leaves the thread if not.
+    /// </summary>
+    public static bool IsShortBegin(HttpContext context) =>
+        HttpMethods.IsPost(context.Request.Method)
+        && context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget == "/v1/txn"
+        && context.Request.ContentLength <= MaxBeginBytes;
 
     /// <summary>
     /// When awaited, the caller continues in the thread pool; at once if it is already there. <c>Task.Run</c> would not

@@ -33,6 +33,10 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
             TransactionJson.Default.TransactionBody,
             options.MaxRequestBytes
         ) ?? new TransactionBody();
+
+        // These begins ask other nodes, so they must not stay in the thread that serves their socket.
+        if (body is { ReadOnly: true } or { Claim: [_, ..] })
+            await SocketThreadMiddleware.LeaveAsync();
         var (claim, owner) = (new RequestedClaim(body, Caller.Of(context)), Caller.Of(context)?.Key.Id);
         var read = new RequestedRead(body.Read, Caller.Of(context));
         var begun = await transactions.BeginAsync(

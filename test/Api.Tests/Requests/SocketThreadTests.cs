@@ -40,6 +40,30 @@ public sealed class SocketThreadTests
         Assert.Equal(stays, await where.Task);
     }
 
+    [Theory]
+    [InlineData(200, true)]
+    [InlineData(2000, false)]
+    [InlineData(null, false)]
+    public async Task Only_a_short_begin_stays_on_it_while_it_reads_its_body(int? announced, bool stays)
+    {
+        var body = new Pipe();
+        await body.Writer.WriteAsync(new byte[announced ?? 200], TestContext.Current.CancellationToken);
+        await body.Writer.CompleteAsync();
+        var context = Context("POST", "/v1/txn");
+        context.Features.Set<IRequestBodyPipeFeature>(new Body(body.Reader));
+        context.Request.ContentLength = announced;
+        var hasStayed = !stays;
+        var middleware = new SocketThreadMiddleware(async request =>
+        {
+            await BodyReader.ReadAsync(request, limit: 2000, ErrorCode.RequestTooLarge);
+            hasStayed = !Thread.CurrentThread.IsThreadPoolThread;
+        });
+
+        await OnThreadOfItsOwn(() => middleware.InvokeAsync(context));
+
+        Assert.Equal(stays, hasStayed);
+    }
+
     /// <summary>
     /// The pool may be done with its part before the socket's thread has looked whether it must wait. Of so many
     /// requests some meet that.
