@@ -47,6 +47,20 @@ public sealed class LeaderGroupTests
         Assert.Same(Range(0), _catalog.Snapshot.FindKeyspace("data")!.Ranges[0]);
     }
 
+    /// <summary>Only a round asks the nodes and writes the row, so the job needs neither to tell its steps.</summary>
+    [Fact]
+    public void No_round_runs_until_the_last_node_of_0_7_0_is_upgraded()
+    {
+        var job = new LeaderColocation(nodes: null!, catalog: null!, agreedNow: null!, time: null!, logger: null!);
+        var last = _catalog.Snapshot.FindNode("eu3")!;
+
+        _catalog.Write(last with { RecordFormat = NodeRow.FormatOf070 });
+        Assert.Empty(job.Next(_catalog.Snapshot));
+
+        _catalog.Write(last with { RecordFormat = NodeRow.FormatOf080 });
+        Assert.Single(job.Next(_catalog.Snapshot));
+    }
+
     [Fact]
     public void The_load_of_a_node_counts_for_its_weight()
     {
