@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.IO.Pipelines;
 using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Http;
 
@@ -17,17 +16,26 @@ internal static class BodyReader
     /// <exception cref="GrainDbException">
     /// <paramref name="tooLarge"/>: the body is longer than <paramref name="limit"/>.
     /// </exception>
-    public static ValueTask<byte[]> ReadAsync(HttpContext context, int limit, ErrorCode tooLarge)
+    public static async ValueTask<byte[]> ReadAsync(HttpContext context, int limit, ErrorCode tooLarge)
     {
         var announced = context.Request.ContentLength;
         if (announced > limit)
             throw TooLarge(tooLarge, limit, announced);
-        return announced switch
+        try
         {
-            0 => ValueTask.FromResult<byte[]>([]),
-            { } length => ReadKnownAsync(context, (int)length),
-            null => ReadUnknownAsync(context, limit, tooLarge),
-        };
+            return announced switch
+            {
+                0 => [],
+                { } length => await ReadKnownAsync(context, (int)length),
+                null => await ReadUnknownAsync(context, limit, tooLarge),
+            };
+        }
+        catch (IOException exception) when (exception is not BadHttpRequestException)
+        {
+            // After a client's reset, each call of the reader throws before Kestrel has cancelled the request. That
+            // would count as an error of the node.
+            throw BadInput.Request("The client broke off the request before the end of its body.");
+        }
     }
 
     private static async ValueTask<byte[]> ReadKnownAsync(HttpContext context, int length)
@@ -37,7 +45,7 @@ internal static class BodyReader
         var filled = 0;
         while (true)
         {
-            var result = await ReadMoreAsync(context);
+            var result = await reader.ReadAsync(context.RequestAborted);
             // Kestrel ends the body at its Content-Length, so this never exceeds the array.
             result.Buffer.CopyTo(bytes.AsSpan(filled));
             filled += (int)result.Buffer.Length;
@@ -61,7 +69,7 @@ internal static class BodyReader
         var filled = 0;
         while (true)
         {
-            var result = await ReadMoreAsync(context);
+            var result = await reader.ReadAsync(context.RequestAborted);
             var more = result.Buffer.Length;
             if (filled + more > limit)
             {
@@ -79,21 +87,6 @@ internal static class BodyReader
                 continue;
             await SocketThreadMiddleware.LeaveAsync();
             return filled == bytes.Length ? bytes : Resize(bytes, filled);
-        }
-    }
-
-    /// <summary>
-    /// Kestrel fails the read before it cancels the request, so a client's reset would else count as the node's error.
-    /// </summary>
-    private static async ValueTask<ReadResult> ReadMoreAsync(HttpContext context)
-    {
-        try
-        {
-            return await context.Request.BodyReader.ReadAsync(context.RequestAborted);
-        }
-        catch (IOException exception) when (exception is not BadHttpRequestException)
-        {
-            throw BadInput.Request("The client broke off the request before the end of its body.");
         }
     }
 

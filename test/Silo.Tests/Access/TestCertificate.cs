@@ -25,12 +25,19 @@ internal sealed record TestCertificate(string Certificate, string Key, string Th
     }
 
     /// <summary>A client that fails unless the server with this certificate speaks HTTP/2.</summary>
-    public HttpClient NewHttp2Client(Uri server) =>
-        new(new OnlyHttp2 { InnerHandler = new SocketsHttpHandler { SslOptions = Trust } })
+    public HttpClient NewHttp2Client(Uri server, Action? onConnection = null)
+    {
+        var sockets = new SocketsHttpHandler
         {
-            BaseAddress = server,
-            Timeout = Hanging.Limit,
+            SslOptions = Trust,
+            PlaintextStreamFilter = (connection, _) =>
+            {
+                onConnection?.Invoke();
+                return new(connection.PlaintextStream);
+            },
         };
+        return new(new OnlyHttp2 { InnerHandler = sockets }) { BaseAddress = server, Timeout = Hanging.Limit };
+    }
 
     /// <summary>A client's default version would not hold for the requests that a test builds itself.</summary>
     private sealed class OnlyHttp2 : DelegatingHandler

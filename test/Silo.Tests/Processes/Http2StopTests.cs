@@ -34,12 +34,33 @@ public sealed class Http2StopTests
         client.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         using var events = new StreamReader(await client.GetStreamAsync(new Uri($"{url}/v1/watch/default"), Token));
         var watched = events.ReadToEndAsync(Token);
+        var connections = 0;
+        using var probe = certificate.NewHttp2Client(new(url), () => Interlocked.Increment(ref connections));
+        var unready = 0;
         var written = 0;
+        var terminated = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var probed = Assert.ThrowsAsync<HttpRequestException>(ProbeAsync);
 
         await Task.WhenAll(Enumerable.Range(0, Writers).Select(WriteUntilRefusedAsync)).WaitAsync(Hanging.Limit, Token);
 
         Assert.Contains(": this node is stopping\n: cursor=", await watched, StringComparison.Ordinal);
+        await probed.WaitAsync(Hanging.Limit, Token);
+        // Each request to a node that stops is the last of its connection. One more may have begun just before.
+        Assert.InRange(unready, 0, connections + 1);
         await process.EndsWellAsync(Token);
+
+        async Task ProbeAsync()
+        {
+            var ready = new Uri($"{url}/health/ready");
+            (await probe.GetAsync(ready, Token)).Dispose();
+            await terminated.Task;
+            while (true)
+            {
+                using var answer = await probe.GetAsync(ready, Token);
+                if (!answer.IsSuccessStatusCode)
+                    unready++;
+            }
+        }
 
         async Task WriteUntilRefusedAsync(int writer)
         {
@@ -50,8 +71,10 @@ public sealed class Http2StopTests
                     using var body = new StringContent("value");
                     using var put = await client.PutAsync(new Uri($"{url}/v1/kv/default/{writer}"), body, Token);
                     put.EnsureSuccessStatusCode();
-                    if (Interlocked.Increment(ref written) == 10 * Writers)
-                        process.Terminate();
+                    if (Interlocked.Increment(ref written) != 10 * Writers)
+                        continue;
+                    process.Terminate();
+                    terminated.SetResult();
                 }
             });
             Assert.True(
