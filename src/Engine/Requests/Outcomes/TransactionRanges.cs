@@ -37,7 +37,8 @@ internal sealed class TransactionRanges(
 
     /// <summary>
     /// The API leaves the get of a transaction in the thread that serves its socket. It stays there only if a leader on
-    /// this node answers from memory.
+    /// this node answers from memory. After an uncertain version it leaves too, because all earlier reads must then be
+    /// checked again.
     /// </summary>
     public async ValueTask<ReadResult> ReadAsync(
         string keyspace,
@@ -67,6 +68,7 @@ internal sealed class TransactionRanges(
             || fence.CheckTransaction(view, request.Reader?.Transaction ?? default) is not null
             || view.FindActive(keyspace)?.Find(request.Key.Span) is not { } range
             || host.FindLeader(range.Id)?.TryRead(request with { Generation = range.Generation }) is not { } result
+            || !result.UncertainAt.IsZero
         )
             return null;
         timing.End();
