@@ -45,7 +45,7 @@ internal static class BodyReader
         var filled = 0;
         while (true)
         {
-            var result = await reader.ReadAsync(context.RequestAborted);
+            var result = await BodyPauses.ReadAsync(context);
             // Kestrel ends the body at its Content-Length, so this never exceeds the array.
             result.Buffer.CopyTo(bytes.AsSpan(filled));
             filled += (int)result.Buffer.Length;
@@ -69,7 +69,7 @@ internal static class BodyReader
         var filled = 0;
         while (true)
         {
-            var result = await reader.ReadAsync(context.RequestAborted);
+            var result = await BodyPauses.ReadAsync(context);
             var more = result.Buffer.Length;
             if (filled + more > limit)
             {
