@@ -14,6 +14,7 @@ namespace GrainDb.Client.Remote;
 /// <param name="begin">Its begin, which may still wait for the first call.</param>
 /// <param name="isReadOnly">Whether the node refuses its writes.</param>
 /// <param name="failAttempt">Learns of a buffered write that fails after its own call has returned.</param>
+/// <param name="noteFirstKey">Learns the key of the first call; null if nobody needs it.</param>
 /// <param name="cancellation">
 /// That of the whole transaction. A read that is cancelled must not cancel the writes before it.
 /// </param>
@@ -22,6 +23,7 @@ internal sealed class HttpTransaction(
     AttemptBegin begin,
     bool isReadOnly,
     Action<Exception> failAttempt,
+    Action<QualifiedKey>? noteFirstKey,
     CancellationToken cancellation
 ) : IOpenTransaction
 {
@@ -29,6 +31,8 @@ internal sealed class HttpTransaction(
 
     /// <summary>Keys with a write of which an earlier attempt can still arrive.</summary>
     private readonly ConcurrentDictionary<QualifiedKey, bool> _unsettled = new(concurrencyLevel: 1, capacity: 0);
+
+    private Action<QualifiedKey>? _noteFirstKey = noteFirstKey;
 
     public string ReadTimestamp =>
         begin.RequireAsync(first: null, isGet: false).GetAwaiter().GetResult().Open.ReadTimestamp;
@@ -105,8 +109,11 @@ internal sealed class HttpTransaction(
 
     public void Dispose() => Begun?.Dispose();
 
-    private Task<TransactionLink> BeginAsync(QualifiedKey first, bool isGet, CancellationToken cancellationToken) =>
-        begin.RequireAsync(first, isGet).WaitAsync(cancellationToken);
+    private Task<TransactionLink> BeginAsync(QualifiedKey first, bool isGet, CancellationToken cancellationToken)
+    {
+        Interlocked.Exchange(ref _noteFirstKey, null)?.Invoke(first);
+        return begin.RequireAsync(first, isGet).WaitAsync(cancellationToken);
+    }
 
     /// <summary>
     /// Sends the buffered writes that a call must come after. If one fails, nothing commits, even if that call is a

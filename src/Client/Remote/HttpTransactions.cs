@@ -27,6 +27,12 @@ internal sealed class HttpTransactions(Transport transport) : ITransactionBacken
     /// <summary>What the last begin has answered: whether all nodes take what a deferred begin needs.</summary>
     private volatile bool _takesRead;
 
+    /// <summary>
+    /// The first key of the last transaction that began before its delegate. Such a begin knows no key of its own, and
+    /// probably needs the same leader.
+    /// </summary>
+    private volatile StrongBox<QualifiedKey>? _guess;
+
     /// <summary>When a node last refused a frame; null if none has.</summary>
     private volatile StrongBox<long>? _frameRefusedAt;
 
@@ -113,11 +119,12 @@ internal sealed class HttpTransactions(Transport transport) : ITransactionBacken
                     failAttempt
                 )
             );
-        var call = BeginCall(options, claim, read: null, leaderOf: null);
-        return Open(new(await SendBeginAsync(transport, call, claimed: [], read: null, cancellationToken)));
+        var call = BeginCall(options, claim, read: null, _guess?.Value);
+        var link = await SendBeginAsync(transport, call, claimed: [], read: null, cancellationToken);
+        return Open(new(link), first => _guess = new(first.Copy()));
 
-        HttpTransaction Open(AttemptBegin begin) =>
-            new(transport, begin, options.IsReadOnly, failAttempt, cancellationToken);
+        HttpTransaction Open(AttemptBegin begin, Action<QualifiedKey>? noteFirstKey = null) =>
+            new(transport, begin, options.IsReadOnly, failAttempt, noteFirstKey, cancellationToken);
     }
 
     public async Task<Func<Task>?> TryClaimAsync(

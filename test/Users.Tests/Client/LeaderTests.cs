@@ -53,6 +53,32 @@ public sealed class LeaderTests(ClusterFixture fixture)
         }
     }
 
+    [Fact, OnlyInCi]
+    public async Task A_read_only_transaction_begins_at_the_leader_that_the_last_one_needed()
+    {
+        await fixture.CreateAsync("/v1/keyspaces/led-reads", """{"partitioning":"hash","partitions":6}""");
+        var options = ClusterFixture.OptionsFor(fixture.Cluster);
+        options.PreferNearest = true;
+        using var handler = new WatchedHandler();
+        using var client = new GrainDbClient(new Transport(options, handler, TimeProvider.System));
+        var keys = client.Keyspace("led-reads");
+        for (var key = 0; key < Leaders.MissesBeforeRead; key++)
+            await keys.PutAsync($"{key}", "1", null, Ending);
+        await client.Transport.Leaders!.Reading;
+
+        for (var key = 0; key < 10; key++)
+        {
+            await ReadAsync($"{key}");
+            var leader = client.Transport.Leaders.Find(new("led-reads", $"{key}"))!.Leader!;
+            handler.Seen.Clear();
+            await ReadAsync($"{key}");
+            Assert.Equal(new Uri(leader.Address).Port, handler.Seen.First(uri => uri.Segments[^1] == "txn").Port);
+        }
+
+        Task ReadAsync(string key) =>
+            client.TransactAsync(txn => txn.GetAsync(keys, key, Ending), new() { IsReadOnly = true }, Ending);
+    }
+
     [Fact]
     public async Task The_first_increment_learns_the_regions_of_the_endpoints()
     {
