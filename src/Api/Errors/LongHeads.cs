@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Http;
@@ -32,11 +33,14 @@ internal static class LongHeads
     }
 
     /// <returns>The writing of the refusal; null if the request is within the limits.</returns>
-    public static Task? TryRefuse(HttpContext context)
+    public static bool TryRefuse(HttpContext context, [NotNullWhen(true)] out Task? refused)
     {
         var request = context.Features.GetRequiredFeature<IHttpRequestFeature>();
         if (request.Method.Length + request.RawTarget.Length + RestOfLine > RequestLimits.MaxRequestLineBytes)
-            return RefuseAsync(context, "Request line too long.", StatusCodes.Status414UriTooLong);
+        {
+            refused = RefuseAsync(context, "Request line too long.", StatusCodes.Status414UriTooLong);
+            return true;
+        }
 
         var count = 0;
         var length = 0;
@@ -47,9 +51,11 @@ internal static class LongHeads
                 length += name.Length + (value?.Length ?? 0) + RestOfHeader;
         }
 
-        return count > RequestLimits.MaxHeaders || length > RequestLimits.MaxHeaderBytes
-            ? RefuseAsync(context, "Request headers too long.", StatusCodes.Status431RequestHeaderFieldsTooLarge)
-            : null;
+        refused =
+            count > RequestLimits.MaxHeaders || length > RequestLimits.MaxHeaderBytes
+                ? RefuseAsync(context, "Request headers too long.", StatusCodes.Status431RequestHeaderFieldsTooLarge)
+                : null;
+        return refused is not null;
     }
 
     private static Task RefuseAsync(HttpContext context, string message, int status) =>

@@ -5,7 +5,6 @@ using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Api.Transactions;
 

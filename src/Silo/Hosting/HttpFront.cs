@@ -120,7 +120,7 @@ internal sealed class HttpFront : IAsyncDisposable
 
     private Task RouteAsync(HttpContext context)
     {
-        if (context.Request.IsHttps && LongHeads.TryRefuse(context) is { } refused)
+        if (context.Request.IsHttps && LongHeads.TryRefuse(context, out var refused))
             return refused;
         return _routes is { } routes && routes.TryHandle(context, out var handled) ? handled : AnswerAwayAsync(context);
     }
