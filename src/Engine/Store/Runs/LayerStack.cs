@@ -18,6 +18,7 @@ internal sealed partial class LayerStack(RunDirectory directory, RunManifest man
     private int _replacements = directory.NamesMoreThan(manifest) ? 1 : 0;
     private volatile RefusedFlush? _refusedFlush;
     private volatile RefusedMerge? _refusedMerge;
+    private int _loadedRounds;
     private bool _isDisposed;
 
     private sealed record RefusedFlush(Layers Layers, Timestamp Threshold, long NeededBytes);
@@ -44,7 +45,7 @@ internal sealed partial class LayerStack(RunDirectory directory, RunManifest man
 
     public bool IsDamaged => Array.Exists(Layers.Runs, directory.IsDamaged);
 
-    public bool IsMergeDue => MergePolicy.Choose(Mergeable, long.MaxValue) is not [];
+    public bool IsMergeDue => MergePolicy.Choose(Mergeable, long.MaxValue, _loadedRounds > 0) is not [];
 
     private SortedRun[] Mergeable =>
         Array.FindAll(Layers.Runs, run => !_merging.Contains(run) && !directory.IsDamaged(run) && !HasImages(run));
@@ -99,6 +100,8 @@ internal sealed partial class LayerStack(RunDirectory directory, RunManifest man
         lock (directory.Gate)
         {
             var (layers, threshold) = (Layers, Threshold);
+            if (layers.Frozen.Sum(table => table.PayloadBytes) >= directory.Storage.Sizes.LargeFlushBytes)
+                _loadedRounds = MergePolicy.LoadedRounds;
             if (
                 _refusedFlush is not { } last
                 || (last.Layers, last.Threshold) != (layers, threshold)
@@ -121,6 +124,13 @@ internal sealed partial class LayerStack(RunDirectory directory, RunManifest man
         directory.Room.NoteFlush(lackingBytes: _refusedFlush?.NeededBytes ?? 0);
         if (_refusedFlush is { } refused)
             throw new DiskFullException(directory.Path, $"there is no room for a run of {refused.NeededBytes} bytes");
+    }
+
+    /// <summary>The node has begun another round of merges. Takes the gate.</summary>
+    public void NoteRound()
+    {
+        lock (directory.Gate)
+            _loadedRounds = Math.Max(0, _loadedRounds - 1);
     }
 
     /// <summary>Returns the merge that is due and may fit; null if there is none.</summary>
@@ -187,7 +197,7 @@ internal sealed partial class LayerStack(RunDirectory directory, RunManifest man
         var maxBytes = free;
         if (_refusedMerge is { } refused && maxBytes < refused.NeededBytes)
             maxBytes = Math.Min(maxBytes, refused.InputBytes - 1);
-        return MergePolicy.Choose(Mergeable, maxBytes) is [_, ..] runs
+        return MergePolicy.Choose(Mergeable, maxBytes, _loadedRounds > 0) is [_, ..] runs
             ? Begin(
                 new(directory, [], runs),
                 file: null,

@@ -113,6 +113,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
         foreach (var owner in Owners.OrderByDescending(RunsOf).ToList())
         {
             Try(owner.RunFiles!.Sweep);
+            owner.Stack?.NoteRound();
             hasMerged |= Merge(owner, newPace, cancellationToken);
         }
 

@@ -96,6 +96,30 @@ public sealed class RunStorageTests
     }
 
     [Fact]
+    public void A_load_is_merged_in_large_steps_and_its_rest_when_it_has_ended()
+    {
+        var replica = new DiskReplica(new(), sizes: DiskReplica.Sizes with { LargeFlushBytes = 1000 });
+        var runs = new List<int>();
+        for (var flush = 1UL; flush <= 14; flush++)
+        {
+            Put(replica, flush, keys: 5);
+            replica.Replica.Flush();
+            runs.Add(RunsAfterRound());
+        }
+
+        Assert.Equal([1, 2, 3, 4, 5, 6, 7, 8, 9, 1, 2, 3, 4, 5], runs);
+        for (var round = 2; round < MergePolicy.LoadedRounds; round++)
+            Assert.Equal(5, RunsAfterRound());
+        Assert.InRange(RunsAfterRound(), 1, 2);
+
+        int RunsAfterRound()
+        {
+            replica.Storage.Merge(() => null, TestContext.Current.CancellationToken);
+            return replica.Owner.Stack!.Layers.Runs.Length;
+        }
+    }
+
+    [Fact]
     public void The_middle_is_found_while_the_first_flush_is_under_way()
     {
         var replica = new DiskReplica(new());

@@ -22,6 +22,9 @@ internal sealed record RunSizes
     /// </summary>
     public long WholeCheckpointBytes { get; init; } = 32 << 20;
 
+    /// <summary>A flush of so many keys and values tells that a replica is being loaded.</summary>
+    public long LargeFlushBytes { get; init; } = 8 << 20;
+
     /// <summary>A merge keeps no file with fewer keys and values, so that small files do not pile up.</summary>
     public int LeastKeptBytes => FileBytes / 8;
 }
