@@ -32,7 +32,7 @@ internal static class LongHeads
         limits.Http2.MaxRequestHeaderFieldSize = 2 * KestrelBytes; // Kestrel ends the connection beyond this
     }
 
-    /// <returns>The writing of the refusal; null if the request is within the limits.</returns>
+    /// <summary>Begins to write the refusal, unless the request is within the limits.</summary>
     public static bool TryRefuse(HttpContext context, [NotNullWhen(true)] out Task? refused)
     {
         var request = context.Features.GetRequiredFeature<IHttpRequestFeature>();

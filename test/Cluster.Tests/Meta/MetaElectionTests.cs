@@ -1,5 +1,4 @@
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using GrainDb.Client;
@@ -38,7 +37,9 @@ public sealed class LeaderColocationTests
         Assert.Equal($"it commits together with range {other}", moved.GetProperty("leaderReason").GetString());
         var user = new User(cluster.Nodes[0].Address.ToString());
         var row = $@"\n{moved.GetProperty("id")} +bank +{PrimaryOf(moved)} +{LeaderOf(moved)} +it commits together";
-        await UntilAsync(async () => Regex.IsMatch((await user.RunAsync("status")).Text, row));
+        await UntilAsync(async () =>
+            Regex.IsMatch((await user.RunAsync("status")).Text, row, RegexOptions.NonBacktracking)
+        );
 
         foreach (var range in ranges)
         {
