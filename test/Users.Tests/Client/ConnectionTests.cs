@@ -69,10 +69,18 @@ public sealed class ConnectionTests(ClusterFixture fixture)
     [Fact]
     public async Task A_transaction_is_the_parent_of_its_requests_and_a_missing_key_is_no_error()
     {
+        var keys = fixture.Client.Keyspace("default");
+
+        // From a client's second transaction on, the begin brings the first value.
+        await fixture.Client.TransactAsync(txn => txn.GetAsync(keys, "no such key", Ending), cancellationToken: Ending);
         using var telemetry = new Telemetry();
 
         await fixture.Client.TransactAsync(
-            txn => txn.GetAsync(fixture.Client.Keyspace("default"), "no such key", Ending),
+            async txn =>
+            {
+                await txn.GetAsync(keys, "no such key", Ending);
+                await txn.GetAsync(keys, "nor this one", Ending);
+            },
             cancellationToken: Ending
         );
 

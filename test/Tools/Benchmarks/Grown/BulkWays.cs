@@ -10,8 +10,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace GrainDb.Benchmarks.Grown;
 
 /// <summary>
-/// Work on all rows of a keyspace, through the client, over plain HTTP and in silos of its own. It finds the database as
-/// the command does, by the environment, and uses only what the client of 0.7.0 has too.
+/// Work on all rows of a keyspace, through the client, over plain HTTP and in silos of its own. It finds the database
+/// as the command does, by the environment, and uses only what the client of 0.7.0 has too.
 /// </summary>
 internal static class BulkWays
 {

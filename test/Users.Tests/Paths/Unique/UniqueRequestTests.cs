@@ -39,10 +39,10 @@ public sealed class UniqueRequestTests : UniqueTest, IDisposable
         Assert.Equal(["GET", "PUT"], await RequestsOfAsync(() => _users.UpdateAsync("ada", _ => Ada)));
         Assert.Equal(["POST", "POST"], await RequestsOfAsync(() => _users.PutManyAsync(("ada", Ada), ("bob", Bob))));
         Assert.Equal(reservations, await ReservationVersionsAsync());
-        Assert.Equal(
-            (await RequestsOfAsync(() => plain.TransactAsync(put => put("ada", Ada)))).Count + 1,
-            (await RequestsOfAsync(() => _users.TransactAsync(put => put("ada", Ada)))).Count
-        );
+
+        // A begin and a commit. The rule's read travels with the begin.
+        Assert.Equal(["POST", "POST"], await RequestsOfAsync(() => plain.TransactAsync(put => put("ada", Ada))));
+        Assert.Equal(["POST", "POST"], await RequestsOfAsync(() => _users.TransactAsync(put => put("ada", Ada))));
         Assert.Equal(["GET", "GET", "POST"], await RequestsOfAsync(() => _users.PutAsync("new", new("new@"))));
     }
 
