@@ -246,7 +246,9 @@ public sealed class UniqueStateTests(Hosts hosts)
     [InlineData("Its states are 'member' (Member in 'Default')")]
     public async Task A_silo_does_not_start_with_a_rule_that_would_bind_nothing(string reason)
     {
-        using var silo = hosts.BuildBeside(NewName(), silo => silo.AddGrainDbGrainStorageAsDefault(options =>
+        // It is never disposed. Orleans cannot stop a silo whose start has failed, and the directory of one that is
+        // disposed unstopped loops without a pause, which starves all later tests.
+        var silo = hosts.BuildBeside(NewName(), silo => silo.AddGrainDbGrainStorageAsDefault(options =>
                 _ = reason[0] switch
                 {
                     '[' => options.AddUnique<IPage, Note>("text", "page", [note => note.Text]),
