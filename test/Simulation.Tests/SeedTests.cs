@@ -71,7 +71,7 @@ public sealed class SeedTests
     [Fact, OnlyInCi]
     public void No_seed_with_tiny_bounds_breaks_a_promise()
     {
-        var seeds = Effort.Of(2, 80);
+        var seeds = Effort.Of(5, 80);
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
