@@ -45,20 +45,21 @@ internal sealed class TransactionOutcomes(
     {
         var transaction = commit.Transaction;
 
-        // A coordinator or a leader of 0.7.0 would commit without the check. This node's view may just be outdated.
-        if (
-            !commit.UnchangedSince.IsZero
-            && catalog.Current?.AllNodesKnow(NodeRow.FormatOf080) != true
-            && !(await catalog.RefreshAsync(cancellationToken)).AllNodesKnow(NodeRow.FormatOf080)
-        )
-            return CommitResult.Failed(NotUpgraded);
+        // This node's view may be outdated. And only a present one proves that no earlier request has committed the
+        // transaction through another node.
+        if (FindRefusal(commit, catalog.Current) is not null)
+        {
+            try
+            {
+                if (FindRefusal(commit, await catalog.RefreshAsync(cancellationToken)) is { } refusal)
+                    return CommitResult.Failed(refusal);
+            }
+            catch (GrainDbException unread)
+            {
+                return CommitResult.Failed(unread.Failure);
+            }
+        }
 
-        // Only a present view proves that no earlier request has committed the transaction through another node.
-        if (
-            FirstCopies.CheckWrite(catalog.Current) is not null
-            && FirstCopies.CheckWrite(await catalog.RefreshAsync(cancellationToken)) is { } waiting
-        )
-            return CommitResult.Failed(waiting);
         var fence = new WriteFence(catalog, awaitsCopies: false);
         if (fence.Refusal is not null)
             // An earlier request may have committed it.
@@ -202,11 +203,14 @@ internal sealed class TransactionOutcomes(
     private bool IsExpired(TransactionId transaction, Failure? failure) =>
         failure is { Code: ErrorCode.TransactionNotFound } && search.MayHaveBegun(transaction);
 
-    private static Failure NotUpgraded =>
-        Failure.NotApplied(
-            ErrorCode.InvalidRequest,
-            "unchangedSince needs all nodes to run 0.8.0 or later; a begin answers takesRead when they do"
-        );
+    /// <summary>A coordinator or a leader of 0.7.0 would commit without the check of <c>unchangedSince</c>.</summary>
+    private static Failure? FindRefusal(CoordinatorCall commit, CatalogSnapshot? view) =>
+        commit.UnchangedSince.IsZero || view?.AllNodesKnow(NodeRow.FormatOf080) == true
+            ? FirstCopies.CheckWrite(view)
+            : Failure.NotApplied(
+                ErrorCode.InvalidRequest,
+                "unchangedSince needs all nodes to run 0.8.0 or later; a begin answers takesRead when they do"
+            );
 
     /// <summary>
     /// A commit or a rollback gives up a transaction whose node is silent, like one whose node is gone.

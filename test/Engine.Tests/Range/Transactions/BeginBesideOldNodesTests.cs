@@ -66,6 +66,18 @@ public sealed class BeginBesideOldNodesTests : IDisposable
         Assert.Equal("1", Stored());
     }
 
+    [Fact]
+    public void A_node_that_cannot_refresh_its_view_fails_the_commit_without_throwing()
+    {
+        (_views.Current, _views.Refreshed) = (WithOtherNode(NodeRow.FormatOf070), null);
+        var id = Begin().Id;
+
+        var failure = Commit(id, id.Began.Previous);
+
+        Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (failure?.Code, failure?.Outcome));
+        Assert.Null(Stored());
+    }
+
     private static CatalogSnapshot WithOtherNode(int format)
     {
         return CatalogSnapshot.FromRows([
@@ -119,14 +131,19 @@ public sealed class BeginBesideOldNodesTests : IDisposable
     {
         public CatalogSnapshot Current { get; set; } = null!;
 
-        public CatalogSnapshot Refreshed { get; set; } = null!;
+        /// <summary>Null if the catalog does not answer.</summary>
+        public CatalogSnapshot? Refreshed { get; set; }
 
         protected override object Invoke(MethodInfo? targetMethod, object?[]? args) =>
             targetMethod!.Name switch
             {
                 $"get_{nameof(ICatalog.Current)}" => Current,
                 $"get_{nameof(ICatalog.Age)}" => TimeSpan.Zero,
-                nameof(ICatalog.RefreshAsync) => Task.FromResult(Current = Refreshed),
+                nameof(ICatalog.RefreshAsync) => Refreshed is null
+                    ? Task.FromException<CatalogSnapshot>(
+                        new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "no answer"))
+                    )
+                    : Task.FromResult(Current = Refreshed),
                 var other => throw new NotSupportedException(other),
             };
     }
