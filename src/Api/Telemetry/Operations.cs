@@ -22,7 +22,7 @@ internal delegate ValueTask<Failure?> Operation(HttpContext context);
 /// </summary>
 internal sealed class Operations(ApiOptions options, ApiInstruments instruments, TimeProvider time)
 {
-    /// <summary>So many operations of one name may always run.</summary>
+    /// <summary>So many operations of one name may run, except under overload.</summary>
     public const int LeastRunning = 32;
 
     /// <summary>A body is also in memory as a record, in a batch, and in the messages to the other replicas.</summary>

@@ -6,7 +6,7 @@ namespace GrainDb.Shared.Admission;
 /// Lets the calls of one kind wait until their <see cref="ConcurrencyLimit"/> has room. They keep their order, except
 /// under overload. Then not all can succeed, so the newest go first, whose callers still want an answer. Thread-safe.
 /// </summary>
-/// <param name="least">So many calls may always be under way.</param>
+/// <param name="least">So many calls may be under way, except under overload.</param>
 /// <param name="mostWaitingInOverload">Under overload, the oldest calls beyond this number are refused.</param>
 /// <param name="time">Source of durations and timers.</param>
 /// <param name="connections">Null if new connections do not wait.</param>
@@ -95,6 +95,7 @@ internal sealed class AdmissionQueue(
         {
             var longestWait = Now - _waiters.First?.Value.Since ?? TimeSpan.Zero;
             _detector!.Tick(_limit.Running + _waiters.Count, connections?.Count ?? 0, longestWait, _limit.Tick());
+            _limit.NoteOverload(_detector.IsOverloaded || _detector.IsRising);
             Decide();
             if (_waiters.Count > 0 || _detector.IsOverloaded || connections is { Count: > 0 })
             {
@@ -106,6 +107,7 @@ internal sealed class AdmissionQueue(
 
             _timer!.Dispose();
             _detector = null;
+            _limit.NoteOverload(isOverloaded: false);
         }
     }
 

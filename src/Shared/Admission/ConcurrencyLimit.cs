@@ -5,7 +5,7 @@ namespace GrainDb.Shared.Admission;
 /// few waste a long round trip, and let calls that wait for something keep the others out. No fixed number suits both,
 /// so the limit follows the answers, as the window of TCP does (docs/protocols/overload.md). Not thread-safe.
 /// </summary>
-/// <param name="least">So many calls may always be under way.</param>
+/// <param name="least">So many calls may be under way, except under overload.</param>
 internal sealed class ConcurrencyLimit(int least)
 {
     public static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(50);
@@ -19,8 +19,14 @@ internal sealed class ConcurrencyLimit(int least)
     /// <summary>How fast the limit grows while answers are neither prompt nor late.</summary>
     private const int GrowthPerSecond = 32;
 
-    /// <summary>A call that began beside fewer calls than this shows the usual duration.</summary>
-    private const int FewCalls = 16;
+    /// <summary>
+    /// A call that began beside fewer calls than this shows the usual duration. It is small, because a node sees only
+    /// its own share of the calls that keep a leader busy.
+    /// </summary>
+    private const int FewCalls = 4;
+
+    /// <summary>So many calls at the beginning of a burst count, as long as no others have.</summary>
+    private const int FirstSamples = 16;
 
     private const int TicksOfSilence = 3;
 
@@ -32,9 +38,12 @@ internal sealed class ConcurrencyLimit(int least)
     private const int Most = 16_384;
     private const int LeastStepInStall = 16;
 
+    /// <summary>Under overload, the limit may fall to this part of the least one.</summary>
+    private const int PartInOverload = 4;
+
     /// <summary>
-    /// Calls that are late even at the least limit may have got a longer way, as after a failover. But they may also
-    /// queue behind the calls of others, so they raise the usual duration no further than a way between regions would.
+    /// Calls that fill the least limit and are still late may have got a longer way, as after a failover. But they may
+    /// also queue behind the calls of others, so they raise the usual duration no further than a way between regions.
     /// </summary>
     private static readonly TimeSpan LongestWay = TimeSpan.FromMilliseconds(300);
 
@@ -51,10 +60,13 @@ internal sealed class ConcurrencyLimit(int least)
     private TimeSpan? _promptAt;
     private long _samples;
     private int _silentTicks;
+    private bool _isOverloaded;
 
     public int Running { get; private set; }
 
     public bool HasRoom => Running < (int)_limit;
+
+    private int Floor => _isOverloaded ? least / PartInOverload : least;
 
     private bool IsUsed => 2 * Running >= _limit;
 
@@ -121,23 +133,35 @@ internal sealed class ConcurrencyLimit(int least)
         return _silentTicks >= TicksOfStall;
     }
 
-    private bool IsPrompt(TimeSpan took) => took <= (2 * _usual) + Jitter;
+    /// <summary>
+    /// The least limit keeps a few slow calls from holding up the others. But under overload, or while one builds up,
+    /// it alone can make all calls late, if they are dear and several nodes pass them to one leader.
+    /// </summary>
+    public void NoteOverload(bool isOverloaded)
+    {
+        _isOverloaded = isOverloaded;
+        Set(_limit);
+    }
+
+    /// <summary>An answer that is nearly late is not prompt, or the limit would double beyond the right one.</summary>
+    private bool IsPrompt(TimeSpan took) => took <= (2 * _usual) + Jitter && took <= _usual + (Tolerance / 2);
 
     private void LearnUsual(TimeSpan took, int others)
     {
         // The first calls of a burst are slowed by the later ones. They count only while nothing better is known.
-        if ((others < FewCalls && (Running <= FewCalls || _samples < FewCalls)) || took < _usual / 2)
+        var isCalm = _samples < FirstSamples ? others < FirstSamples : others < FewCalls && Running <= FewCalls;
+        if (isCalm || took < _usual / 2)
         {
             _usual += (took - _usual) / 8;
             _samples++;
         }
-        else if (_limit <= least && took > _usual + Tolerance && _usual < LongestWay)
+        else if (_limit <= Floor && !HasRoom && took > _usual + Tolerance && _usual < LongestWay)
         {
             _usual += ((took < LongestWay ? took : LongestWay) - _usual) / (4 * least);
         }
     }
 
-    private void Set(double limit) => _limit = Math.Clamp(limit, least, Most);
+    private void Set(double limit) => _limit = Math.Clamp(limit, Floor, Most);
 }
 
 /// <summary>A call that is under way.</summary>

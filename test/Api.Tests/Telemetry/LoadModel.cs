@@ -75,9 +75,14 @@ internal sealed class LoadModel(int capacity)
             call();
             Admit();
             if (Waiting == 0 && _detector is not { IsOverloaded: true })
+            {
                 _detector = null;
+                _limit.NoteOverload(isOverloaded: false);
+            }
             else if (_now % AdmissionQueue.TickPeriod.Milliseconds == 0)
+            {
                 Tick();
+            }
         }
     }
 
@@ -86,6 +91,7 @@ internal sealed class LoadModel(int capacity)
         _detector ??= new();
         var longestWait = At(_waiting.TryPeek(out var oldest) ? _now - oldest : 0);
         _detector.Tick(Running + Waiting, connections: 0, longestWait, _limit.Tick());
+        _limit.NoteOverload(_detector.IsOverloaded || _detector.IsRising);
     }
 
     private void Answer()

@@ -25,6 +25,35 @@ public sealed class OverloadRulesTests
     }
 
     [Fact]
+    public void Under_overload_calls_are_in_time_although_the_least_limit_takes_more_than_a_second()
+    {
+        var model = new LoadModel(capacity: 50);
+        model.Offer(200, seconds: 10);
+
+        model.Offer(200, seconds: 10);
+
+        Assert.InRange(model.InTime, 490, 510);
+        model.Offer(10, seconds: 3);
+        model.Begin(LoadModel.Least);
+        model.Offer(0, seconds: 1);
+        Assert.Equal((0, 0), (model.Refused, model.Waiting));
+    }
+
+    [Fact]
+    public void Callers_who_keep_the_cluster_busy_do_not_make_the_limit_grow_when_an_overload_follows()
+    {
+        var model = new LoadModel(capacity: 150);
+        model.Repeat(2, seconds: 5);
+        model.Repeat(45, seconds: 20);
+
+        for (var second = 0; second < 5; second++)
+        {
+            model.Offer(600, seconds: 1);
+            Assert.InRange(model.Running, LoadModel.Least / 4, LoadModel.Least);
+        }
+    }
+
+    [Fact]
     public void A_slight_overload_is_noticed_too()
     {
         var model = new LoadModel(capacity: 1000);
