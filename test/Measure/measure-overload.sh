@@ -9,7 +9,7 @@
 #           http2   as http, but over HTTP/2              leader2 as leader, but over HTTP/2
 #           far     the client with 1 000 calls under way and a round trip of 80 ms. Measure it in a run of its own
 #
-# The capacity is what 64 callers get in SECS (10) seconds, after WARM (30) seconds of the same. Then each of TIMES (2
+# The capacity is what 64 callers get in SECS (10) seconds, after WARM (90) seconds of three. Then each of TIMES (2
 # 4) times as many calls are due on a fixed schedule for SECS seconds. A call is in time within a second of being due.
 # BASE_PORT (28700), CONFIGURATION (Release). BINARY is another program, whose own client is used then.
 # LOGS (none) is a directory that gets the nodes' log. Needs two cores.
@@ -20,7 +20,7 @@ shopt -s inherit_errexit
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 built=bin/${CONFIGURATION:-Release}/net11.0
 program=${BINARY:-$repository/src/Silo/$built/graindb}
-: "${BASE_PORT:=28700}" "${SECS:=10}" "${WARM:=30}"
+: "${BASE_PORT:=28700}" "${SECS:=10}" "${WARM:=90}"
 # shellcheck disable=SC2034 # peers.sh reads it
 declare -A port=([graindb]=$BASE_PORT)
 usual=$(echo query:{client,http,leader,http2,leader2} put:{client,burst,http,leader,http2,leader2})
@@ -58,12 +58,26 @@ round() { # kind work target number seconds: sets result
     read -r result <&"${caller[0]}"
 }
 
+pin_nodes() { # cores
+    local id
+    # shellcheck disable=SC2154 # peers.sh sets it
+    for id in ${group[graindb]}; do taskset -apc "$1" "$id" >/dev/null; done
+}
+
+# On one core and beside many callers, the nodes would take many minutes to optimize their code.
+warm_up() { # work target
+    pin_nodes 0,1
+    round closed "$1" "$2" 3 "$WARM"
+    pin_nodes 0
+    warm+=$1
+}
+
 measure() { # work caller
     local target tasks=64 capacity times before
     target=$(target_of "$1" "$2")
     [ "$2" != far ] || tasks=1000
-    round closed "$1" "$target" $tasks "$([[ $warm == *$1* ]] && echo 3 || echo "$WARM")"
-    warm+=$1
+    [[ $warm == *$1* ]] || warm_up "$1" "$target"
+    round closed "$1" "$target" $tasks 3
     if [ "$2" = burst ]; then round burst "$1" client 100000 0; else round closed "$1" "$target" $tasks "$SECS"; fi
     echo "$1:$2: $result"
     [[ $2 != burst && $2 != far ]] || return 0
@@ -78,8 +92,6 @@ measure() { # work caller
 "$program" init --data "$scratch/graindb" >/dev/null
 start_secured graindb "$program"
 for keyspace in orders drafts; do ask graindb 0 "/v1/keyspaces/$keyspace" -X PUT --json '{}' >/dev/null; done
-# shellcheck disable=SC2154 # peers.sh sets it
-for id in ${group[graindb]}; do taskset -apc 0 "$id" >/dev/null; done
 
 cp -r "$repository/test/Tools/Benchmarks/$built" "$scratch/client"
 benchmarks=(taskset -c 1 "$scratch/client/GrainDb.Benchmarks")
