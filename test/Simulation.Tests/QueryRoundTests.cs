@@ -136,6 +136,31 @@ public sealed class QueryRoundTests : IDisposable
     }
 
     [Fact]
+    public void A_change_after_the_answers_of_other_ranges_makes_the_round_ask_those_again_and_not_the_indexer()
+    {
+        Start(replicas: 3);
+        var cluster = _calm.Cluster;
+        var map = cluster.Catalog.FindActive(QueriedKeys.Keyspace)!;
+        var key = Enumerable.Range(0, Rows).Select(KeyOf).First(key => LeaderOf(key) != _asked.Name);
+        cluster.Network.HoldsUp = message =>
+            TimeSpan.FromMilliseconds(IsOfRound(message) && message.To == LeaderOf(key) ? 100 : 0);
+        _messages.Clear();
+        QueryResult? page = null;
+        cluster.Begin(_asked, async node =>
+            page = await node.Node.Queries.Store.QueryAsync(Ones, TimeSpan.FromSeconds(10), CancellationToken.None)
+        );
+        cluster.Wait(TimeSpan.FromMilliseconds(20));
+
+        _calm.Write((key, "{'n':2}"));
+        cluster.World.RunUntil(() => page is not null, SimulatedCluster.EndsWithin);
+
+        Assert.Equal(_calm.Expect(Ones), KeysOf(page!));
+        Assert.DoesNotContain(_messages, message => RequestOf(message) is IndexCatchUp);
+
+        string? LeaderOf(string row) => cluster.Leading(map.Find(map.RoutingKeyOf(QueriedKeys.Bytes(row)).Span).Id);
+    }
+
+    [Fact]
     public void A_range_whose_answer_is_too_large_to_share_a_message_gets_its_own_call()
     {
         Start(replicas: 3);

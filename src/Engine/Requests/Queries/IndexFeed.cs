@@ -142,7 +142,7 @@ internal sealed class IndexFeed
 
     /// <summary>
     /// Returns all changes after a timestamp and up to a present one, which has every acknowledged write. Returns null
-    /// if one answer of each range does not prove that.
+    /// if the answers of the ranges do not prove that.
     /// </summary>
     public async Task<(List<RangeChange> Changes, Timestamp Present)?> FindAllSinceAsync(
         Timestamp after,
@@ -158,17 +158,55 @@ internal sealed class IndexFeed
             WantsFew = true,
         };
         var budget = new TimeBudget(_context.Time, timeout);
-        var groups = await Task.WhenAll(GroupByNode().Select(group => AskTogetherAsync(group, request, budget)));
-        var answers = groups.SelectMany(group => group).ToArray();
-        if (Array.Exists(answers, each => !each.HadNoIntents && !IndexFaults.QuietPastIntent))
+        var groups = GroupByNode();
+        var ofGroups = await Task.WhenAll(groups.Select(group => AskTogetherAsync(group, request, budget)));
+        var answers = ofGroups.SelectMany(group => group).ToArray();
+        if (!Array.TrueForAll(answers, HasAllAcknowledged))
             return null;
-        if (Array.Exists(answers, each => each is { Changes.Count: > 0, IsWhole: false }))
-            return null;
-
-        // A change above that timestamp may be acknowledged, and the slowest range can still get one below it.
         var present = Timestamp.Later(after, answers.Min(each => each.Resolved));
         var changes = answers.SelectMany(each => each.Changes).ToList();
-        return changes.Exists(change => change.Version > present) ? null : (changes, present);
+        if (!changes.Exists(change => change.Version > present))
+            return (changes, present);
+
+        // The newest change may be acknowledged, and the ranges that are behind it can still get one below it.
+        present = changes.Max(change => change.Version);
+        var rests = await Task.WhenAll(
+            groups
+                .SelectMany(group => group)
+                .Zip(answers, (range, answer) => FindRestAsync(range, request, answer.Resolved, present, budget))
+        );
+        return Array.Exists(rests, rest => rest is null)
+            ? null
+            : ([.. changes, .. rests.SelectMany(rest => rest!)], present);
+    }
+
+    private static bool HasAllAcknowledged(RangeChangesResult answer) =>
+        (answer.HadNoIntents || IndexFaults.QuietPastIntent) && answer is not { Changes.Count: > 0, IsWhole: false };
+
+    /// <summary>
+    /// Waits until a range has reached a timestamp, which takes at most the commits that are under way. Returns its
+    /// changes from its earlier answer up to there; null if it does not get there.
+    /// </summary>
+    private async Task<List<RangeChange>?> FindRestAsync(
+        RangeDescriptor range,
+        RangeChanges request,
+        Timestamp reached,
+        Timestamp upTo,
+        TimeBudget budget
+    )
+    {
+        var changes = new List<RangeChange>();
+        for (reached = Timestamp.Later(reached, request.After); reached < upTo; )
+        {
+            var rest = request with { After = reached, AtLeast = upTo, Wait = budget.Left / 2 };
+            var answer = await AskAsync(range, rest, budget.Left, CancellationToken.None);
+            if (!HasAllAcknowledged(answer) || answer.Resolved <= reached)
+                return null;
+            changes.AddRange(answer.Changes.Where(change => change.Version <= upTo));
+            reached = answer.Resolved;
+        }
+
+        return changes;
     }
 
     /// <summary>
