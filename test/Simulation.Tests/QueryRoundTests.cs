@@ -2,6 +2,7 @@ using GrainDb.Engine.Queries;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Hosting;
 using GrainDb.Simulation.Networks;
 using GrainDb.Simulation.Queries;
