@@ -25,6 +25,9 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
     /// <summary>So many operations of one name may run, except under overload.</summary>
     public const int LeastRunning = 32;
 
+    /// <summary>With more, dear operations that several nodes pass to one leader could all be late.</summary>
+    private const int LeastInOverload = 8;
+
     /// <summary>A body is also in memory as a record, in a batch, and in the messages to the other replicas.</summary>
     private const int CopiesOfBody = 4;
 
@@ -51,7 +54,7 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
     {
         var queue = _queues.GetOrAdd(
             name,
-            new AdmissionQueue(LeastRunning, mostWaitingInOverload: 0, time, options.Connections)
+            new AdmissionQueue(LeastRunning, mostWaitingInOverload: 0, time, options.Connections, LeastInOverload)
         );
         return context => RunAsync(name, operation, _running, queue, context);
     }

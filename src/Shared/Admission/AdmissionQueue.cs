@@ -6,15 +6,17 @@ namespace GrainDb.Shared.Admission;
 /// Lets the calls of one kind wait until their <see cref="ConcurrencyLimit"/> has room. They keep their order, except
 /// under overload. Then not all can succeed, so the newest go first, whose callers still want an answer. Thread-safe.
 /// </summary>
-/// <param name="least">So many calls may be under way, except under overload.</param>
+/// <param name="least">So many calls may be under way, however late they are.</param>
 /// <param name="mostWaitingInOverload">Under overload, the oldest calls beyond this number are refused.</param>
 /// <param name="time">Source of durations and timers.</param>
 /// <param name="connections">Null if new connections do not wait.</param>
+/// <param name="leastInOverload">See <see cref="ConcurrencyLimit"/>.</param>
 internal sealed class AdmissionQueue(
     int least,
     int mostWaitingInOverload,
     TimeProvider time,
-    IWaitingConnections? connections = null
+    IWaitingConnections? connections = null,
+    int? leastInOverload = null
 )
 {
     /// <summary>The header in which a node says for how long a query has waited for its index.</summary>
@@ -23,7 +25,7 @@ internal sealed class AdmissionQueue(
     public static readonly TimeSpan TickPeriod = ConcurrencyLimit.TickPeriod;
 
     private readonly Lock _lock = new();
-    private readonly ConcurrencyLimit _limit = new(least);
+    private readonly ConcurrencyLimit _limit = new(least, leastInOverload);
     private readonly LinkedList<Waiter> _waiters = [];
     private readonly long _created = time.GetTimestamp();
 

@@ -5,8 +5,9 @@ namespace GrainDb.Shared.Admission;
 /// few waste a long round trip, and let calls that wait for something keep the others out. No fixed number suits both,
 /// so the limit follows the answers, as the window of TCP does (docs/protocols/overload.md). Not thread-safe.
 /// </summary>
-/// <param name="least">So many calls may be under way, except under overload.</param>
-internal sealed class ConcurrencyLimit(int least)
+/// <param name="least">So many calls may be under way, however late they are.</param>
+/// <param name="leastInOverload">The same under overload, and while one builds up; null for no other number.</param>
+internal sealed class ConcurrencyLimit(int least, int? leastInOverload = null)
 {
     public static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(50);
 
@@ -38,9 +39,6 @@ internal sealed class ConcurrencyLimit(int least)
     private const int Most = 16_384;
     private const int LeastStepInStall = 16;
 
-    /// <summary>Under overload, the limit may fall to this part of the least one.</summary>
-    private const int PartInOverload = 4;
-
     /// <summary>
     /// Calls that fill the least limit and are still late may have got a longer way, as after a failover. But they may
     /// also queue behind the calls of others, so they raise the usual duration no further than a way between regions.
@@ -66,7 +64,7 @@ internal sealed class ConcurrencyLimit(int least)
 
     public bool HasRoom => Running < (int)_limit;
 
-    private int Floor => _isOverloaded ? least / PartInOverload : least;
+    private int Floor => (_isOverloaded ? leastInOverload : null) ?? least;
 
     private bool IsUsed => 2 * Running >= _limit;
 
@@ -133,10 +131,7 @@ internal sealed class ConcurrencyLimit(int least)
         return _silentTicks >= TicksOfStall;
     }
 
-    /// <summary>
-    /// The least limit keeps a few slow calls from holding up the others. But under overload, or while one builds up,
-    /// it alone can make all calls late, if they are dear and several nodes pass them to one leader.
-    /// </summary>
+    /// <summary>Chooses which of the two least limits holds.</summary>
     public void NoteOverload(bool isOverloaded)
     {
         _isOverloaded = isOverloaded;

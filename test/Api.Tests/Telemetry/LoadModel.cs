@@ -11,7 +11,7 @@ internal sealed class LoadModel(int capacity)
 {
     public const int Least = 64;
 
-    private readonly ConcurrencyLimit _limit = new(Least);
+    private readonly ConcurrencyLimit _limit = new(Least, leastInOverload: Least / 4);
     private readonly Queue<int> _waiting = [];
     private readonly PriorityQueue<(Ticket Ticket, int Due, int Waited), double> _running = new();
     private OverloadDetector? _detector;
