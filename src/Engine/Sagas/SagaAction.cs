@@ -49,4 +49,7 @@ internal sealed record SagaCallResult(SagaCallStatus Status, System.Text.Json.Js
     /// With <see cref="SagaCallStatus.Unknown"/>: the service still processes an earlier call with the same key.
     /// </summary>
     public bool IsInProgress { get; init; }
+
+    /// <summary>With <see cref="SagaCallStatus.Transient"/>: how long the service wants no further attempt.</summary>
+    public TimeSpan RetryAfter { get; init; }
 }

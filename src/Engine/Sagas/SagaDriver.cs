@@ -46,6 +46,18 @@ internal sealed class SagaDriver
         _jitter = jitter;
     }
 
+    /// <summary>Says which calls may begin. The host releases the permits when the activation ends.</summary>
+    public SagaPermits Permits { get; init; } = new(static _ => null);
+
+    /// <summary>Shortens the pauses between a step's attempts, for a test cluster; null for the real ones.</summary>
+    public TimeSpan? LongestPause { get; init; }
+
+    /// <summary>Says that a call waits for its turn, which the log does not show; null if none does.</summary>
+    public string? WaitReason =>
+        State is { StuckIn: null } && Permits.Waiting.FirstOrDefault() is { } step
+            ? $"{step.Name} waits for its turn at service '{step.Service}'"
+            : null;
+
     /// <summary>
     /// The saga's state as last read from its log; null before the first read, and if there is no such saga.
     /// </summary>
@@ -66,14 +78,15 @@ internal sealed class SagaDriver
         IsDisplaced && _inFlight.Count == _answers.Count && (_answers is [] || _failures >= MaxFailuresAway);
 
     /// <summary>
-    /// Whether nothing is under way and no request waits. The host may then drop the driver, and read the log again
-    /// when needed.
+    /// Whether nothing is under way, and no request or call waits. The host may then drop the driver, and read the log
+    /// again when needed.
     /// </summary>
-    public bool IsIdle => _batch is null && !_isReading && _inFlight.Count == 0 && _proposals.Count == 0;
+    public bool IsIdle =>
+        _batch is null && !_isReading && _inFlight.Count == 0 && _proposals.Count == 0 && !Permits.IsWaiting;
 
     /// <summary>
     /// Returns what to do now. The host asks again after each of the following answers, after <see cref="Propose"/>,
-    /// and at the time that <see cref="SagaEffect.Wait"/> names.
+    /// at the time that <see cref="SagaEffect.Wait"/> names, and when the turn of a call has come.
     /// </summary>
     public IReadOnlyList<SagaEffect> Next(DateTimeOffset now)
     {
@@ -83,7 +96,13 @@ internal sealed class SagaDriver
         // This node's clock may be behind the one that timed the failover. Newer rows must not look older than it.
         now = now < _failedOverAt ? _failedOverAt : now;
         if (now < _notBefore)
+        {
+            Permits.KeepPlacesOf([]); // a saga that cannot use its log must not keep others from the service
             return [new SagaEffect.Wait(_notBefore)];
+        }
+
+        // The wait for a turn can be long. Another activation may have made the call meanwhile, or paused the saga.
+        _rereads |= Permits.NoticeTurns() && !IsDisplaced;
         var appendsUnread =
             !_isLoaded && _mayAppendUnread && _proposals.Exists(proposal => proposal.Starts is not null);
         _isLoaded &= !_rereads;
@@ -105,9 +124,11 @@ internal sealed class SagaDriver
         }
 
         var effects = new List<SagaEffect>();
-        foreach (var action in State is null ? [] : SagaMachine.Next(State, now, _inFlight))
+        var actions = State is null ? [] : SagaMachine.Next(State, now, _inFlight);
+        Permits.KeepPlacesOf(IsDisplaced ? [] : actions);
+        foreach (var action in actions)
         {
-            if (action is SagaAction.Call call && !IsDisplaced)
+            if (action is SagaAction.Call call && !IsDisplaced && Permits.TryBegin(call.Step.Step))
             {
                 _inFlight.Add(call.Step.Step.Name);
                 effects.Add(new SagaEffect.Call(call));
@@ -118,7 +139,16 @@ internal sealed class SagaDriver
             }
         }
 
-        return effects.Count > 0 ? effects : [new SagaEffect.Wait(null)];
+        return effects.Count > 0 ? effects : [new SagaEffect.Wait(NextMomentWhileWaiting(now))];
+    }
+
+    /// <summary>When something else is due for a saga whose calls wait for their turns, such as its deadline.</summary>
+    private DateTimeOffset? NextMomentWhileWaiting(DateTimeOffset now)
+    {
+        if (!Permits.IsWaiting)
+            return null;
+        HashSet<string> busy = [.. _inFlight, .. Permits.Waiting.Select(step => step.Name)];
+        return SagaMachine.Next(State!, now, busy) is [SagaAction.Wait wait] ? wait.Until : null;
     }
 
     private IEnumerable<SagaEffect> CallsOf(SagaState state, DateTimeOffset now) =>
@@ -253,6 +283,7 @@ internal sealed class SagaDriver
     /// <summary>Reports the answer of a service.</summary>
     public void Answered(SagaAction.Call call, SagaCallResult result)
     {
+        Permits.End(call.Step.Step.Name);
         _answers.Add((call, Bounded(result)));
     }
 
@@ -339,7 +370,7 @@ internal sealed class SagaDriver
                 break;
             if (SagaMachine.Judge(batch.State, answer.Call, answer.Result, now, _jitter()) is { } row)
             {
-                batch.Add(row);
+                batch.Add(ShortenPause(row));
                 batch.Answers.Add(answer);
             }
             else if (batch.Encoded.Count == 0)
@@ -349,6 +380,17 @@ internal sealed class SagaDriver
             }
         }
     }
+
+    /// <summary>A stuck step keeps its long pause, or it would fill the log before a test could repair it.</summary>
+    private SagaEvent ShortenPause(SagaEvent row) =>
+        row is SagaEvent.AttemptFailed { IsExhausted: false } failed
+        && LongestPause is { } longest
+        && failed.RetryAt - failed.At > longest
+            ? failed with
+            {
+                RetryAt = failed.At + longest,
+            }
+            : row;
 
     private sealed class Batch(SagaState? state)
     {

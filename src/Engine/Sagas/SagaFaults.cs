@@ -16,6 +16,10 @@ internal static class SagaFaults
         GuessAppended = new(),
         // A withdrawn request is reported as certainly without effect, although its append may still succeed.
         ForgetSent = new(),
+        // A call begins although it has to wait for its turn.
+        CallOutOfTurn = new(),
+        // A call that is no longer wanted keeps its place in the queue.
+        KeepUnusedPermit = new(),
         // Every attempt of a call has another idempotency key.
         NewKeyPerAttempt = new(),
         // The log appends without its condition, so two activations can both append.

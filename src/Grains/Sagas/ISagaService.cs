@@ -29,6 +29,9 @@ internal interface ISagaService
     /// </summary>
     bool QuotesKeys => false;
 
+    /// <summary>What carries out a step, and so how many of its calls may run at once.</summary>
+    SagaCallKind KindOf(SagaStep step) => SagaCallKind.BuiltIn;
+
     /// <summary>Carries out an action.</summary>
     Task<SagaCallResult> CallAsync(SagaCall call, CancellationToken cancellationToken);
 

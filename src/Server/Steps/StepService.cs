@@ -36,6 +36,11 @@ internal sealed class StepService : ISagaService
 
     public IReadOnlyDictionary<string, string?> Actions { get; }
 
+    public SagaCallKind KindOf(SagaStep step) =>
+        _steps.GetValueOrDefault(step.Action) is { IsTransactional: true }
+            ? SagaCallKind.Transactional
+            : SagaCallKind.External;
+
     /// <remarks>
     /// In the thread pool, because the caller is the saga's grain, and the application's code may block.
     /// </remarks>
