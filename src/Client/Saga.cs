@@ -28,6 +28,12 @@ public sealed record Saga(
     [JsonIgnore]
     public bool IsCompleted => Status == "completed";
 
+    /// <summary>When it was started.</summary>
+    public DateTimeOffset StartedAt { get; init; }
+
+    /// <summary>The input with which it was started; null for none, and for the JSON value null.</summary>
+    public JsonElement? Input { get; init; }
+
     /// <summary>Whether it begins no new calls until it is resumed.</summary>
     [JsonPropertyName("paused")]
     public bool IsPaused { get; init; }

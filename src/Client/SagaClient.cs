@@ -96,7 +96,7 @@ public sealed class SagaClient
         return saga;
     }
 
-    /// <summary>Lists sagas in no particular order. One that ends meanwhile can appear twice.</summary>
+    /// <summary>Lists sagas, newest first by their start.</summary>
     /// <param name="filter">Null for all sagas, running and ended.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public async IAsyncEnumerable<SagaListItem> ListAsync(

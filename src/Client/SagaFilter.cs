@@ -9,6 +9,15 @@ public sealed record SagaFilter
     /// <summary>Name of the definition.</summary>
     public string? Definition { get; init; }
 
+    /// <summary>Version of the definition.</summary>
+    public int? Version { get; init; }
+
+    /// <summary>The beginning of the id.</summary>
+    public string? Prefix { get; init; }
+
+    /// <summary>The saga started in this millisecond or later.</summary>
+    public DateTimeOffset? Since { get; init; }
+
     /// <summary>The current step.</summary>
     public string? Step { get; init; }
 
@@ -17,4 +26,10 @@ public sealed record SagaFilter
 
     /// <summary>The region in which the saga is at home. Such a list needs no other region.</summary>
     public string? Region { get; init; }
+
+    /// <summary><see cref="Since"/> as HTTP can name it, so that a silo finds the same sagas.</summary>
+    internal DateTimeOffset? SinceMillisecond =>
+        Since is { } since
+            ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(since.ToUnixTimeMilliseconds(), 0))
+            : null;
 }

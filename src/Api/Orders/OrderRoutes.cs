@@ -55,7 +55,7 @@ internal static class OrderRoutes
             .Described()
             .WithName("listOrders")
             .WithSummary("List orders")
-            .WithDescription("Running and ended orders, in no particular order.")
+            .WithDescription("Running and ended orders, newest first.")
             .WithQuery(
                 OrdersApi.StatusParameter,
                 "Only orders with this status: pending, compensating, stuck, completed, compensated or closedManually."

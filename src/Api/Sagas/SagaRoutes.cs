@@ -123,16 +123,16 @@ internal static class SagaRoutes
             .Described()
             .WithName("listSagas")
             .WithSummary("List sagas")
-            .WithDescription(
-                "In no particular order. The pages together have every saga. "
-                    + "A saga that ends between two pages can be on both."
-            )
+            .WithDescription("Newest first, by their start. The pages together have every saga once.")
             .WithQuery(
                 "status",
                 "Only sagas with one of these statuses, separated by commas. "
                     + "stuck means stuckForward and stuckBackward."
             )
             .WithQuery("definition", "Only sagas of this definition.")
+            .WithQuery(SagaRequest.VersionParameter, "Only sagas with this version of their definition.")
+            .WithQuery("prefix", "Only sagas whose ids begin with this.")
+            .WithQuery("since", "Only sagas that started at this RFC 3339 time or later.")
             .WithQuery(SagaRequest.StepParameter, "Only sagas at this step.")
             .WithQuery("region", "Only the sagas of this region. Such a list needs no other region.")
             .WithQuery("olderThan", "Only sagas that started longer ago than this: 15m, 1h, 7d.")

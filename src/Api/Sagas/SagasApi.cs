@@ -95,6 +95,9 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
             "status",
             "definition",
             SagaRequest.StepParameter,
+            SagaRequest.VersionParameter,
+            "prefix",
+            "since",
             "olderThan",
             "region",
             SagaRequest.CursorParameter,
@@ -105,6 +108,11 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
             {
                 Statuses = SagaQuery.ParseStatuses(query.Text("status")),
                 Definition = query.Text("definition"),
+                Version = query.Has(SagaRequest.VersionParameter)
+                    ? query.Integer(SagaRequest.VersionParameter, 1, 1, int.MaxValue)
+                    : null,
+                Prefix = query.Text("prefix"),
+                StartedSince = query.Text("since") is { } since ? ParseSince(since) : null,
                 Region = query.Text("region"),
                 Step = query.Text(SagaRequest.StepParameter),
                 StartedBefore = query.Text("olderThan") is { } age ? time.GetUtcNow() - ParseAge(age) : null,
@@ -167,6 +175,14 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
     /// <summary>Derives the id of a saga from its idempotency key, so that a repetition has the same id.</summary>
     private static string IdOf(string key) =>
         $"key-{Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(key)).AsSpan(0, 16))}";
+
+    private static DateTimeOffset ParseSince(string text) =>
+        Rfc3339.TryParse(text, out var time)
+            ? DateTimeOffset.FromUnixTimeMilliseconds(time.Milliseconds)
+            : throw BadInput.Request(
+                $"The query parameter 'since' is '{QueryParameters.Shorten(text)}'; it must be an RFC 3339 time "
+                    + "with its offset, like 2027-01-31T08:00:00Z. In a URL, write + as %2B."
+            );
 
     public static TimeSpan ParseAge(string text) => DurationText.Read("olderThan", text, TimeSpan.Zero, MaxAge);
 }

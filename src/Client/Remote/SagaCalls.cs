@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Text.Json;
 using GrainDb.Client.Core;
 using GrainDb.Client.Http;
@@ -41,6 +42,9 @@ internal static class SagaCalls
         [
             ("status", filter.Status),
             ("definition", filter.Definition),
+            ("version", filter.Version?.ToString(CultureInfo.InvariantCulture)),
+            ("prefix", filter.Prefix),
+            ("since", filter.SinceMillisecond?.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),
             ("step", filter.Step),
             ("olderThan", filter.OlderThan is { } age ? Durations.Format(age) : null),
             ("region", filter.Region),

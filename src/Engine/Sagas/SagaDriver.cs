@@ -118,6 +118,7 @@ internal sealed class SagaDriver
             _batch = batch;
             var append = new SagaEffect.Append(State?.Rows ?? 0, batch.Encoded, batch.After, batch.Stamped?.Stamp)
             {
+                Before = State,
                 Scheduled = batch.Scheduled,
             };
             return SagaFaults.CallBeforeDurable ? [append, .. CallsOf(batch.After, now)] : [append];

@@ -27,6 +27,9 @@ internal abstract record SagaEffect
         IdempotencyStamp? Stamp
     ) : SagaEffect
     {
+        /// <summary>The state before these rows, whose index rows they replace; null if they start the saga.</summary>
+        public required SagaState? Before { get; init; }
+
         /// <summary>The steps that these rows schedule.</summary>
         public IReadOnlyList<string> Scheduled { get; init; } = [];
 

@@ -15,6 +15,9 @@ namespace GrainDb.Engine.Sagas;
 /// {bucket}/ended/{id}             the index entry of a saga that has ended
 /// {bucket}/over/{second}/{id}     an ended saga by the time of its end (Unix time, 12 digits),
 ///                                 with its definition (<see cref="SagaOver"/>)
+/// {bucket}/list/{group}/{start}/{id}   a saga by its <see cref="SagaGroup"/> and its start (ticks, 19 digits)
+/// {bucket}/due/{time}/{id}        a saga that sleeps until that time (ticks, 19 digits)
+/// {bucket}/indexed                marks that the bucket has all rows of these two kinds (<see cref="SagaIndex"/>)
 /// {bucket}/quoted/{id}/{start}/{step}   marks a step whose calls send the Idempotency-Key in quotes; the ticks of
 ///                                 the saga's start tell it from a later saga with the same id
 /// definition/{name}/{version}     a definition; the version has 10 digits
@@ -25,6 +28,9 @@ internal static class SagaKeys
     /// <summary>Number of buckets, <c>0</c> to <c>f</c>. Stored keys depend on it, so it must never change.</summary>
     public const int Buckets = 16;
 
+    public const string BucketNames = "0123456789abcdef";
+
+    private const int TimeDigits = 19;
     private const string DefinitionRoot = "definition/";
     private const string Live = "live";
     private const string Ended = "ended";
@@ -43,7 +49,7 @@ internal static class SagaKeys
 
     /// <summary>Returns a bucket's name.</summary>
     /// <param name="index">0 to <see cref="Buckets"/> - 1.</param>
-    public static char BucketName(int index) => "0123456789abcdef"[index];
+    public static char BucketName(int index) => BucketNames[index];
 
     /// <summary>The key of a row of a saga's log.</summary>
     public static byte[] Row(string id, int sequence) =>
@@ -59,8 +65,55 @@ internal static class SagaKeys
     /// <summary>The key of a saga's index entry.</summary>
     public static byte[] Index(string id, bool hasEnded) => Bytes($"{BucketOf(id)}/{(hasEnded ? Ended : Live)}/{id}");
 
-    /// <summary>The prefix of the keys of a bucket's index entries.</summary>
-    public static byte[] IndexOf(char bucket, bool hasEnded) => Bytes($"{bucket}/{(hasEnded ? Ended : Live)}/");
+    /// <summary>The prefix of the keys of a bucket's index entries whose ids begin with a string.</summary>
+    public static byte[] IndexOf(char bucket, bool hasEnded, string idPrefix = "") =>
+        Bytes($"{bucket}/{(hasEnded ? Ended : Live)}/{idPrefix}");
+
+    /// <summary>The end of the keys that order sagas by a time, and then by id.</summary>
+    public static string Position(DateTimeOffset time, string id) =>
+        string.Create(CultureInfo.InvariantCulture, $"{time.UtcTicks:D19}/{id}");
+
+    /// <summary>Reads the <see cref="Position"/> at the end of a key.</summary>
+    public static (DateTimeOffset Time, string Id) TimeAndIdOf(ReadOnlySpan<byte> key)
+    {
+        var slash = key.LastIndexOf((byte)'/');
+        var ticks = long.Parse(key[(slash - TimeDigits)..slash], NumberStyles.None, CultureInfo.InvariantCulture);
+        return (new DateTimeOffset(ticks, TimeSpan.Zero), Encoding.UTF8.GetString(key[(slash + 1)..]));
+    }
+
+    /// <summary>The key of a saga in the list of its group.</summary>
+    public static byte[] Listed(SagaGroup group, DateTimeOffset startedAt, string id) =>
+        ListOf(BucketOf(id), group, Position(startedAt, id));
+
+    /// <summary>The prefix of the keys of a group; with a <see cref="Position"/>, the key at that position.</summary>
+    public static byte[] ListOf(char bucket, SagaGroup group, string position = "") =>
+        Bytes($"{bucket}/list/{SagaJson.NameOf(group)}/{position}");
+
+    /// <summary>The prefix of the keys of all groups of a bucket.</summary>
+    public static byte[] ListsOf(char bucket) => Bytes($"{bucket}/list/");
+
+    /// <summary>The key that orders sleeping sagas by the time when they are due.</summary>
+    public static byte[] Due(DateTimeOffset time, string id) => Bytes($"{BucketOf(id)}/due/{Position(time, id)}");
+
+    /// <summary>
+    /// The prefix of the <see cref="Due"/> keys of a bucket; with <paramref name="before"/>, the first key of a saga
+    /// that is not due before that time.
+    /// </summary>
+    public static byte[] DueOf(char bucket, DateTimeOffset? before = null) =>
+        Bytes($"{bucket}/due/{(before is { } time ? Position(time, "") : "")}");
+
+    /// <summary>The key of the mark that a bucket has all rows of <see cref="SagaIndex"/>.</summary>
+    public static byte[] Indexed(char bucket) => Bytes($"{bucket}/indexed");
+
+    /// <summary>Whether a row changes with the logs, so that it is computed anew after a restore.</summary>
+    public static bool IsDerived(ReadOnlySpan<byte> key) =>
+        key is [_, (byte)'/', .. var rest]
+        && (
+            rest.StartsWith("live/"u8)
+            || rest.StartsWith("list/"u8)
+            || rest.StartsWith("due/"u8)
+            || rest.SequenceEqual("indexed"u8)
+        );
 
     /// <summary>The key that marks a step whose calls send the <c>Idempotency-Key</c> in quotes.</summary>
     public static byte[] QuotedKey(string id, DateTimeOffset startedAt, string step) =>

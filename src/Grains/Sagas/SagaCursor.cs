@@ -8,6 +8,9 @@ namespace GrainDb.Grains.Sagas;
 /// <param name="Resume">The routing key within the part; null for its beginning.</param>
 internal readonly record struct SagaCursor(int Part, byte[]? Resume)
 {
+    /// <summary>The part of a list that is ordered by start. Its <see cref="Resume"/> is the last position.</summary>
+    public const int ByStart = 1_000_000;
+
     private const int MaxLength = 1_024;
 
     public static Failure Invalid =>

@@ -19,7 +19,7 @@ internal sealed record SagaLogRead(
 );
 
 /// <summary>
-/// The logs of sagas, as rows of their keyspaces. One write appends a batch of rows and updates the saga's index row.
+/// The logs of sagas, as rows of their keyspaces. One write appends a batch of rows and updates the saga's index rows.
 /// Its condition is that the first sequence number is free. Since each batch begins where the last one ended, this is a
 /// compare-and-set: if two batches begin at the same number, one of them is refused completely.
 /// </summary>
@@ -93,6 +93,29 @@ internal sealed class SagaLog(
         return (null, found, isMore);
     }
 
+    /// <summary>
+    /// All writes of a batch, which lie in one range and must commit together. Only the first has a condition.
+    /// </summary>
+    public KeyWrite[] WritesOf(SagaEffect.Append append)
+    {
+        var before = append.Before is null ? null : SagaIndexRow.Of(append.Before);
+        return
+        [
+            .. append.Rows.Select(
+                (row, i) =>
+                    SagaRows.Put(SagaKeys.Row(append.After.Id, append.From + i), row, SagaEffect.Append.ConditionOf(i))
+            ),
+            .. SagaIndex
+                .Changes(before, SagaIndexRow.Of(append.After))
+                .Select(change =>
+                    change.Value.IsEmpty
+                        ? SagaRows.Delete(change.Key, WriteCondition.None)
+                        : SagaRows.Put(change.Key, change.Value, ConditionKind.None)
+                ),
+            .. HttpKeyForms.RowsOf(append, services),
+        ];
+    }
+
     /// <param name="append">The rows.</param>
     /// <param name="timeout">The time for all attempts.</param>
     /// <param name="failedOverAt">The last forced failover before the log was read; zero for none.</param>
@@ -102,37 +125,9 @@ internal sealed class SagaLog(
         Timestamp failedOverAt
     )
     {
-        var id = append.After.Id;
-        var index = SagaIndexRow.Of(append.After);
-        var writes = new List<KeyWrite>(append.Rows.Count + 3);
-        for (var i = 0; i < append.Rows.Count; i++)
-            writes.Add(
-                SagaRows.Put(SagaKeys.Row(id, append.From + i), append.Rows[i], SagaEffect.Append.ConditionOf(i))
-            );
-        writes.Add(SagaRows.Put(SagaKeys.Index(id, index.HasEnded), index.Encode(), ConditionKind.None));
-        writes.AddRange(HttpKeyForms.RowsOf(append, services));
-        if (index.HasEnded)
-            writes.Add(
-                SagaRows.Put(
-                    SagaKeys.Over(id, index.UpdatedAt),
-                    new SagaOver(id, index.Definition, index.Version).Encode(),
-                    ConditionKind.None
-                )
-            );
-        if (index.HasEnded && append.From > 0)
-            writes.Add(
-                new KeyWrite(
-                    SagaKeys.Index(id, hasEnded: false),
-                    WriteKind.Delete,
-                    default,
-                    "",
-                    WriteCondition.None,
-                    null
-                )
-            );
         var result = await rows.WriteAsync(
-            homes.KeyspaceOf(id),
-            [.. writes],
+            homes.KeyspaceOf(append.After.Id),
+            WritesOf(append),
             append.Stamp,
             mayRepeatStamp: false,
             timeout,
@@ -177,12 +172,5 @@ internal sealed class SagaLog(
     }
 
     private static KeyWrite NeverApplied(string id) =>
-        new(
-            SagaKeys.Row(id, 0),
-            WriteKind.Delete,
-            default,
-            "",
-            new WriteCondition(ConditionKind.VersionEquals, Timestamp.Max),
-            TimeToLive: null
-        );
+        SagaRows.Delete(SagaKeys.Row(id, 0), new WriteCondition(ConditionKind.VersionEquals, Timestamp.Max));
 }

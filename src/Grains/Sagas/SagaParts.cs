@@ -1,5 +1,6 @@
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Sagas.Indexing;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.DependencyInjection;
@@ -25,6 +26,8 @@ internal static class SagaParts
         services.AddSingleton<SagaRoutes>();
         services.AddSingleton<ISagaStore, SagaStore>();
         services.AddPart<SagaSupervisor>();
+        services.AddPart<SagaCensus>();
+        services.AddJob<SagaBackfill>();
         services.AddJob<SagaSweep>();
         services.AddPart<BuiltInSagas>();
     }

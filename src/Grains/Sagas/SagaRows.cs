@@ -72,6 +72,9 @@ internal sealed class SagaRows(CatalogCache catalog, RangeRouter router, TimePro
     public static KeyWrite Put(byte[] key, ReadOnlyMemory<byte> value, ConditionKind condition) =>
         new(key, WriteKind.Put, value, ContentType, new WriteCondition(condition, default), TimeToLive: null);
 
+    public static KeyWrite Delete(ReadOnlyMemory<byte> key, WriteCondition condition) =>
+        new(key, WriteKind.Delete, default, "", condition, TimeToLive: null);
+
     private ValueTask<WriteResult> WriteAsync(
         RangeDescriptor range,
         KeyWrite[] writes,

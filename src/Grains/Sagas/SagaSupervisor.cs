@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text.Json;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Keys;
 using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
@@ -9,50 +8,49 @@ using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Sagas.Indexing;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Wakes live sagas that are overdue, for example after their node died. Each node supervises the ranges of sagas that
-/// it leads. So every live saga has exactly one supervising node, without another election or more state. Waking a
-/// running saga is harmless.
+/// Wakes the sagas that will soon be due, and those that are overdue, for example after their node died
+/// (<see cref="SagaWakeWindow"/>). Each node supervises the ranges of sagas that it leads. So every live saga has
+/// exactly one supervising node, without another election or more state. Waking a running saga is harmless.
 /// </summary>
 internal sealed class SagaSupervisor(
     NodeOptions node,
     SagaHomes homes,
     LocalRanges local,
     LiveNodes live,
-    SagaDefinitions definitions,
     SagaRoutes routes,
     DatabaseTime time,
     ILogger<SagaSupervisor> logger
 ) : BackgroundLoop(time, logger)
 {
-    /// <summary>How long an activation may take to handle a due saga before the supervisor wakes it.</summary>
-    private static readonly TimeSpan WakeDelay = TimeSpan.FromSeconds(2);
-
-    /// <summary>Limits how long a round waits for a definition that only a metric needs.</summary>
-    private static readonly TimeSpan DefinitionTimeout = TimeSpan.FromMilliseconds(200);
-
-    private const int RowsPerPage = 500;
     private const int WakesAtOnce = 32;
 
-    private volatile Counts _counts = new(0, 0, 0);
+    private volatile int _stuck;
+    private long _rowsRead;
     private HashSet<string> _lastNodes = [];
-    private HashSet<RangeId> _lastRanges = [];
 
-    /// <summary>Sagas that have not ended and are past their deadline, in the ranges that this node leads.</summary>
-    public int Overdue => _counts.Overdue;
+    // How far the last round has woken each bucket. A new leader of its range begins anew.
+    private Dictionary<(RangeLeader Leader, char Bucket), DateTimeOffset> _wokenUntil = [];
+
+    /// <summary>Stuck sagas in the ranges that this node leads.</summary>
+    public int Stuck => _stuck;
+
+    /// <summary>The rows that the scans of all rounds have read.</summary>
+    public long RowsRead => Volatile.Read(ref _rowsRead);
 
     protected override TimeSpan Period => Continuous;
 
     protected override async Task RoundAsync(CancellationToken stopping)
     {
         var began = Time.GetTimestamp();
-        await SuperviseRangesAsync(stopping);
+        await SuperviseBucketsAsync(stopping);
         await new SupervisionPause(Time, MayHaveLostSagas).WaitAsync(Time.GetElapsedTime(began), stopping);
     }
 
@@ -60,144 +58,119 @@ internal sealed class SagaSupervisor(
     {
         var meter = ProcessMeter.OfNode(node.Name);
         meter.CreateObservableGauge(
-            "graindb.saga.live",
-            () => _counts.Live,
-            "{saga}",
-            "Sagas that have not ended, in the ranges that this node leads."
-        );
-        meter.CreateObservableGauge(
             "graindb.saga.stuck",
-            () => _counts.Stuck,
+            () => Stuck,
             "{saga}",
             "Sagas that need a person to continue, in the ranges that this node leads."
-        );
-        meter.CreateObservableGauge(
-            "graindb.saga.overdue",
-            () => Overdue,
-            "{saga}",
-            "Sagas that have not ended and are past their deadline, in the ranges that this node leads."
         );
         return meter;
     }
 
     private bool MayHaveLostSagas() =>
-        HasNodesChanged(LiveNames())
-        || homes
-            .Keyspaces.SelectMany(map => map.Ranges)
-            .Any(range => local.Find(range.Id) is not null && !_lastRanges.Contains(range.Id));
+        !LiveNames().SetEquals(_lastNodes)
+        || LedBucket.All(homes, local).Any(bucket => !_wokenUntil.ContainsKey((bucket.Leader, bucket.Name)));
 
     private HashSet<string> LiveNames() => live.Names().ToHashSet(StringComparer.Ordinal);
-
-    private bool HasNodesChanged(HashSet<string> nodes) => !nodes.SetEquals(_lastNodes);
 
     /// <summary>
     /// Wakes due sagas at once if a node joined or left, or if this node has just begun to lead the range: their
     /// activations may be lost.
     /// </summary>
-    private async Task SuperviseRangesAsync(CancellationToken stopping)
+    private async Task SuperviseBucketsAsync(CancellationToken stopping)
     {
         var nodes = LiveNames();
-        var isChanged = HasNodesChanged(nodes);
-        var counts = new Counts(0, 0, 0);
-        var led = new HashSet<RangeId>();
-        foreach (
-            var (keyspace, range) in homes.Keyspaces.SelectMany(
-                map => map.Ranges,
-                (map, range) => (map.Keyspace, range)
-            )
-        )
+        if (!nodes.SetEquals(_lastNodes))
+            _wokenUntil.Clear();
+        var wokenUntil = new Dictionary<(RangeLeader, char), DateTimeOffset>();
+        var stuck = 0;
+        foreach (var bucket in LedBucket.All(homes, local))
         {
-            if (local.Find(range.Id) is not { } leader)
-                continue;
-
-            led.Add(range.Id);
+            var key = (bucket.Leader, bucket.Name);
+            var window = new SagaWakeWindow(Time.GetUtcNow(), _wokenUntil.TryGetValue(key, out var last) ? last : null);
             try
             {
-                counts += await SuperviseAsync(
-                    leader,
-                    range,
-                    keyspace.FailedOverAt.ToTime(),
-                    isChanged || !_lastRanges.Contains(range.Id) ? TimeSpan.Zero : WakeDelay,
-                    stopping
-                );
+                stuck += await bucket.IsIndexedAsync()
+                    ? await SuperviseByIndexAsync(bucket, window, stopping)
+                    : await SuperviseByEntriesAsync(bucket, window, stopping);
+                wokenUntil[key] = window.Until;
+            }
+            catch (GrainDbException)
+            {
+                // This node no longer leads, or a prepared transaction holds a row. The next round tries again.
             }
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
                 CountFailures(1);
-                SagasLog.NotSupervised(Logger, exception, range.Id);
+                SagasLog.NotSupervised(Logger, exception, bucket.Range.Id);
             }
         }
 
-        (_counts, _lastNodes, _lastRanges) = (counts, nodes, led);
+        _stuck = stuck;
+        _lastNodes = nodes;
+        _wokenUntil = wokenUntil;
+    }
+
+    /// <summary>Reads only the sagas that are active, due within the window, or stuck.</summary>
+    /// <returns>The number of stuck sagas.</returns>
+    private async Task<int> SuperviseByIndexAsync(LedBucket bucket, SagaWakeWindow window, CancellationToken stopping)
+    {
+        var end = SagaKeys.DueOf(bucket.Name, window.Until);
+        await foreach (var page in bucket.ScanAsync(SagaKeys.DueOf(bucket.Name), keysOnly: true, end))
+        {
+            var due = Counted(page).Select(row => SagaKeys.TimeAndIdOf(row.Key.Span));
+            await WakeAllAsync(due.Where(saga => window.Contains(saga.Time)).Select(saga => saga.Id), stopping);
+        }
+
+        // An active saga has been due since its row was written.
+        await foreach (var page in bucket.ScanAsync(SagaKeys.ListOf(bucket.Name, SagaGroup.Active), keysOnly: true))
+        {
+            var due = Counted(page).Where(row => window.Contains(row.Version.ToTime()));
+            await WakeAllAsync(due.Select(row => SagaKeys.TimeAndIdOf(row.Key.Span).Id), stopping);
+        }
+
+        var stuck = 0;
+        await foreach (var page in bucket.ScanAsync(SagaKeys.ListOf(bucket.Name, SagaGroup.Stuck), keysOnly: true))
+            stuck += Counted(page).Count;
+        return stuck;
     }
 
     /// <summary>
-    /// Also wakes the sagas that were under way at a forced failover, so that they are held and show as stuck.
+    /// Reads all live sagas, until <see cref="SagaBackfill"/> has indexed the bucket. Also wakes those that were under
+    /// way at a forced failover, so that they are held and show as stuck.
     /// </summary>
-    private async Task<Counts> SuperviseAsync(
-        RangeLeader leader,
-        RangeDescriptor range,
-        DateTimeOffset failedOverAt,
-        TimeSpan timeout,
-        CancellationToken stopping
-    )
+    /// <returns>The number of stuck sagas.</returns>
+    private async Task<int> SuperviseByEntriesAsync(LedBucket bucket, SagaWakeWindow window, CancellationToken stopping)
     {
-        var counts = new Counts(0, 0, 0);
-        for (var i = 0; i < SagaKeys.Buckets; i++)
+        var failedOverAt = bucket.Keyspace.FailedOverAt.ToTime();
+        var stuck = 0;
+        await foreach (var page in bucket.ScanAsync(SagaKeys.IndexOf(bucket.Name, hasEnded: false), keysOnly: false))
         {
-            var start = SagaKeys.IndexOf(SagaKeys.BucketName(i), hasEnded: false);
-            if (!range.Contains(start))
-                continue;
-            var end = ScanQuery.EndOfPrefix(start)!.Value.ToArray();
-            await foreach (var page in leader.ScanPagesAsync(range, start, end, RowsPerPage, keysOnly: false))
-            {
-                if (page.Failure is not null)
-                    return counts; // no longer the leader
-                var rows = Decode(page.Items, range.Id);
-                counts += new Counts(
-                    page.Items.Count,
-                    rows.Count(row => row.Status is SagaStatus.StuckForward or SagaStatus.StuckBackward),
-                    0
-                );
-                var overdue = Time.GetUtcNow() - timeout;
-                await Parallel.ForEachAsync(
-                    rows.Where(row => row.Due <= overdue || row.UpdatedAt < failedOverAt),
-                    new ParallelOptions { MaxDegreeOfParallelism = WakesAtOnce, CancellationToken = stopping },
-                    async (row, token) => await WakeAsync(row.Id).WaitAsync(token)
-                );
-                counts += new Counts(0, 0, await CountOverdueAsync(rows, stopping));
-            }
+            var entries = Decode(Counted(page), bucket);
+            stuck += entries.Count(entry => SagaIndex.GroupOf(entry) == SagaGroup.Stuck);
+            await WakeAllAsync(
+                entries
+                    .Where(entry => (entry.Due is { } due && window.Contains(due)) || entry.UpdatedAt < failedOverAt)
+                    .Select(entry => entry.Id),
+                stopping
+            );
         }
 
-        return counts;
+        return stuck;
     }
 
-    /// <summary>Sagas count as overdue only if their definition can be read now.</summary>
-    private async Task<int> CountOverdueAsync(List<SagaIndexRow> rows, CancellationToken stopping)
+    private IReadOnlyList<ScanItem> Counted(ScanResult page)
     {
-        var overdue = 0;
-        foreach (var sagas in rows.GroupBy(row => (row.Definition, row.Version)))
-        {
-            try
-            {
-                var (_, definition) = await definitions.FindAsync(
-                    sagas.Key.Definition,
-                    sagas.Key.Version,
-                    DefinitionTimeout,
-                    stopping
-                );
-                if (definition?.Deadline is { } deadline)
-                    overdue += sagas.Count(row => row.StartedAt + deadline < Time.GetUtcNow());
-            }
-            catch (InvalidDataException)
-            {
-                // a newer version of the program wrote the definition
-            }
-        }
-
-        return overdue;
+        Interlocked.Add(ref _rowsRead, page.Items.Count);
+        return page.Items;
     }
+
+    private Task WakeAllAsync(IEnumerable<string> sagas, CancellationToken stopping) =>
+        Parallel.ForEachAsync(
+            sagas,
+            new ParallelOptions { MaxDegreeOfParallelism = WakesAtOnce, CancellationToken = stopping },
+            async (saga, token) => await WakeAsync(saga).WaitAsync(token)
+        );
 
     private async Task WakeAsync(string saga)
     {
@@ -207,11 +180,11 @@ internal sealed class SagaSupervisor(
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
-            SagasLog.NotWoken(Logger, saga, exception.Message); // the next round tries again
+            SagasLog.NotWoken(Logger, saga, exception.Message); // a round tries again when the saga is overdue
         }
     }
 
-    private List<SagaIndexRow> Decode(IReadOnlyList<ScanItem> items, RangeId range)
+    private List<SagaIndexRow> Decode(IReadOnlyList<ScanItem> items, LedBucket bucket)
     {
         var rows = new List<SagaIndexRow>(items.Count);
         foreach (var item in items)
@@ -222,16 +195,10 @@ internal sealed class SagaSupervisor(
             }
             catch (JsonException exception)
             {
-                SagasLog.UnreadableIndex(Logger, exception, range);
+                SagasLog.UnreadableIndex(Logger, exception, bucket.Range.Id);
             }
         }
 
         return rows;
-    }
-
-    private sealed record Counts(int Live, int Stuck, int Overdue)
-    {
-        public static Counts operator +(Counts left, Counts right) =>
-            new(left.Live + right.Live, left.Stuck + right.Stuck, left.Overdue + right.Overdue);
     }
 }

@@ -170,15 +170,21 @@ internal sealed class SagaSweep(
     }
 
     /// <summary>
-    /// Deletes the log and the index row in one write, because the rest of a log would look like a different saga.
+    /// Deletes the log and the index rows in one write, because the rest of a log would look like a different saga.
     /// </summary>
     private static async Task RemoveAsync(RangeLeader leader, RangeDescriptor range, ScanItem over, string saga)
     {
+        var index = SagaKeys.Index(saga, hasEnded: true);
+        var entry = await leader.ReadAsync(new RangeRead(index, Timestamp.Zero, range.Generation));
+        if (entry.Failure is not null || !entry.Found)
+            return; // no longer the leader, or another round has deleted the saga
         var removals = new List<KeyWrite>
         {
-            Remove(over.Key, new WriteCondition(ConditionKind.VersionEquals, over.Version)),
-            Remove(SagaKeys.Index(saga, hasEnded: true), WriteCondition.None),
+            SagaRows.Delete(over.Key, new WriteCondition(ConditionKind.VersionEquals, over.Version)),
+            SagaRows.Delete(index, WriteCondition.None),
         };
+        foreach (var key in SagaIndex.KeysOf(SagaIndexRow.Decode(entry.Value.Span)))
+            removals.Add(SagaRows.Delete(key, WriteCondition.None));
         foreach (var prefix in new[] { SagaKeys.Log(saga), SagaKeys.QuotedKeys(saga) })
         {
             var end = ScanQuery.EndOfPrefix(prefix)!.Value.ToArray();
@@ -188,16 +194,13 @@ internal sealed class SagaSweep(
             {
                 if (page.Failure is not null)
                     return;
-                removals.AddRange(page.Items.Select(row => Remove(row.Key, WriteCondition.None)));
+                removals.AddRange(page.Items.Select(row => SagaRows.Delete(row.Key, WriteCondition.None)));
             }
         }
 
         if ((await leader.WriteAsync(new RangeWrite([.. removals], range.Generation))).Failure is null)
             SagaInstruments.Removed.Add(1);
     }
-
-    private static KeyWrite Remove(ReadOnlyMemory<byte> key, WriteCondition condition) =>
-        new(key, WriteKind.Delete, default, "", condition, TimeToLive: null);
 
     private SagaOver? Decode(ScanItem row, RangeId range)
     {

@@ -14,6 +14,15 @@ public sealed record SagaQuery
     /// <summary>Only sagas of this definition; null for all.</summary>
     public string? Definition { get; init; }
 
+    /// <summary>Only sagas with this version of their definition; null for all.</summary>
+    public int? Version { get; init; }
+
+    /// <summary>Only sagas whose ids begin with this; null for all.</summary>
+    public string? Prefix { get; init; }
+
+    /// <summary>Only sagas that show this time or a later one as their start; null for all.</summary>
+    public DateTimeOffset? StartedSince { get; init; }
+
     /// <summary>Only sagas at this step; null for all.</summary>
     public string? Step { get; init; }
 
@@ -38,10 +47,7 @@ public sealed record SagaQuery
         ];
 }
 
-/// <summary>
-/// A page of sagas, in no particular order. The pages together have every saga. A saga that ends between two pages can
-/// be on both.
-/// </summary>
+/// <summary>A page of sagas, newest first. The pages together have every saga once.</summary>
 public sealed record SagaPage : IFailable<SagaPage>
 {
     /// <summary>Null on success.</summary>

@@ -107,6 +107,9 @@ internal sealed class NodeSagas(NodeAccess node) : ISagaBackend
         {
             Statuses = SagaQuery.ParseStatuses(filter.Status),
             Definition = filter.Definition,
+            Version = filter.Version,
+            Prefix = filter.Prefix,
+            StartedSince = filter.SinceMillisecond,
             Step = filter.Step,
             Region = filter.Region,
             StartedBefore = filter.OlderThan is { } age
@@ -122,7 +125,7 @@ internal sealed class NodeSagas(NodeAccess node) : ISagaBackend
     )
     {
         var answer = await AskAsync(operation, ask, cancellationToken);
-        var (saga, _, steps) = answer.Saga!;
+        var (saga, input, steps) = answer.Saga!;
         return new(
             saga.Id,
             saga.Definition,
@@ -133,6 +136,8 @@ internal sealed class NodeSagas(NodeAccess node) : ISagaBackend
             saga.HasEnded ? saga.UpdatedAt : null
         )
         {
+            StartedAt = saga.StartedAt,
+            Input = Parse(input),
             IsPaused = saga.IsPaused,
             Warning = answer.Warning,
             Steps = Array.ConvertAll(steps, ToProgress),

@@ -184,6 +184,8 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     [InlineData("/v1/sagas/s-1?wait=soon")]
     [InlineData("/v1/sagas/s-1?weit=1s")]
     [InlineData("/v1/sagas?olderThan=x")]
+    [InlineData("/v1/sagas?since=2027-01-31")]
+    [InlineData("/v1/sagas?version=0")]
     [InlineData("/v1/sagas?limit=0")]
     [InlineData("/v1/sagas/s-1/history?from=-1")]
     [InlineData("/v1/sagas/s-1/events?from=x")]

@@ -6,6 +6,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Cluster.Tests.Transactions;
+using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
@@ -115,6 +116,14 @@ public sealed class RestoredMomentsTests : IDisposable
             );
         Assert.Equal(ErrorCode.CursorCompacted, feed.Failure?.Code);
         Assert.True((await sagas.FindAsync(0, "ended")).Summary.HasEnded);
+        await cluster.UntilIndexedAsync(SagaKeys.BucketOf("ended"));
+        await cluster.UntilIndexedAsync(SagaKeys.BucketOf("live"));
+        Assert.Equal(
+            [("live", "waiting"), ("ended", "completed")],
+            (await cluster.Sagas(0).ListAsync(new(), GrainDbCluster.Timeout, Cancellation)).Items.Select(saga =>
+                (saga.Id, saga.Status)
+            )
+        );
         Assert.Null((await sagas.ActAsync(0, "live", SagaCommandKind.Signal, "go", "{}")).Failure);
         Assert.Equal(["started", "operator", "signalReceived"], await sagas.HistoryAsync(0, "live"));
         Assert.Empty(nodes.Service.Calls);
@@ -138,6 +147,7 @@ public sealed class RestoredMomentsTests : IDisposable
         await sagas.StartAsync(0, "ended", "waits");
         await sagas.StartAsync(0, "live", "waits");
         await FinishAsync("ended");
+        await cluster.UntilIndexedAsync(SagaKeys.BucketOf("live"));
         var version = (await cluster.PutAsync(0, "default", "k", "then")).Version;
         await FinishAsync("live");
         await cluster.PutAsync(0, "default", "k", "later");

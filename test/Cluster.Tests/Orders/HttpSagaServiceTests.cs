@@ -158,6 +158,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
             null
         )
         {
+            Before = null,
             Scheduled = ["step"],
         };
         Assert.Equal(

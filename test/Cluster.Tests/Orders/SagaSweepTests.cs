@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
@@ -43,6 +44,9 @@ public sealed class SagaSweepTests(OrderCluster cluster) : IClassFixture<OrderCl
         Assert.Equal(ErrorCode.SagaNotFound, (await FindAsync(order)).Failure!.Code);
         Assert.Equal(ErrorCode.SagaNotFound, (await HistoryAsync(order)).Failure!.Code);
         Assert.DoesNotContain(await ListAsync(), saga => saga.Id == order);
+        Assert.DoesNotContain(await cluster.Nodes.SagaRowsAsync(SagaKeys.ListsOf(SagaKeys.BucketOf(order))), row =>
+            SagaKeys.TimeAndIdOf(row.Key.Span).Id == order
+        );
         for (var row = 0; row < history.Rows.Count; row++)
             Assert.False(await IsThereAsync(SystemKeyspaces.Sagas, SagaKeys.Row(order, row)));
         Assert.False(

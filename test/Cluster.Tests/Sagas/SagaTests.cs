@@ -5,6 +5,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas;
+using GrainDb.Grains.Sagas.Indexing;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
@@ -456,7 +457,7 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
              "deadline":"500ms"}
             """
         );
-        int Overdue() => Enumerable.Range(0, 3).Sum(node => _cluster.Service<SagaSupervisor>(node).Overdue);
+        int Overdue() => Enumerable.Range(0, 3).Sum(node => _cluster.Service<SagaCensus>(node).Overdue);
         await _client.StartAsync(0, "lingering", "lingers");
         await _cluster.UntilAsync(() => Task.FromResult(Overdue() == 1));
 

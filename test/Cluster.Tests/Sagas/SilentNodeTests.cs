@@ -191,9 +191,9 @@ public sealed class SilentNodeTests : IAsyncLifetime
         var (log, now) = (_nodes.Cluster.Service<SagaLog>(1), DateTimeOffset.UtcNow);
         var read = await log.ReadAsync(id, GrainDbCluster.Timeout, Token);
         var row = new SagaEvent.Operator(now, SagaOperatorAction.Pause, null, "tester", "because", default);
-        var after = SagaState.Of(read.Definition!, read.Rows.Select(each => SagaJson.Decode(each.Span))).Apply(row);
+        var before = SagaState.Of(read.Definition!, read.Rows.Select(each => SagaJson.Decode(each.Span)));
         var (outcome, _) = await log.AppendAsync(
-            new SagaEffect.Append(read.Rows.Count, [SagaJson.Encode(row)], after, null),
+            new SagaEffect.Append(read.Rows.Count, [SagaJson.Encode(row)], before.Apply(row), null) { Before = before },
             GrainDbCluster.Timeout,
             default
         );

@@ -22,8 +22,9 @@ try
         ["verify", .. var rest] => await VerifyCommand.RunAsync(rest, interrupted.Token),
         ["race", .. var rest] => await RaceCommand.RunAsync(rest, interrupted.Token),
         ["orders", .. var rest] => await OrdersCommand.RunAsync(rest, interrupted.Token),
+        ["waiting", .. var rest] => await WaitingCommand.RunAsync(rest, interrupted.Token),
         _ => throw new UsageException(
-            "commands: run, fill, record, verify, race, orders; see test/Tools/LoadTool/README.md"
+            "commands: run, fill, record, verify, race, orders, waiting; see test/Tools/LoadTool/README.md"
         ),
     };
     return interrupted.IsCancellationRequested ? Interrupted : code;

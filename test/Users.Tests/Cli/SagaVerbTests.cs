@@ -45,6 +45,19 @@ public sealed class SagaVerbTests(CliCluster fixture)
         await _user.Piping(Parcel(3)).FailsAsync(3, "idempotency_mismatch", "saga", "start", "ship", "--id", "small");
     }
 
+    [Theory]
+    [InlineData("--since", "2020-01-31", "2999-01-31T08:00:00+02:00")]
+    [InlineData("--definition-version", "1", "2")]
+    [InlineData("--prefix", "filtered", "iltered")]
+    public async Task A_list_has_only_the_sagas_that_fit(string option, string fitting, string other)
+    {
+        var id = $"filtered{option}";
+        await GetStuckAsync(id, "by card");
+
+        Assert.Single((await _user.SucceedsAsync("saga", "list", "--definition", id, option, fitting, "--json")).Lines);
+        Assert.Empty((await _user.SucceedsAsync("saga", "list", "--definition", id, option, other, "--json")).Lines);
+    }
+
     [Fact]
     public async Task A_stuck_saga_is_listed_retried_and_skipped()
     {
@@ -135,6 +148,7 @@ public sealed class SagaVerbTests(CliCluster fixture)
     [InlineData(3, "saga_not_found", "", "cancel", "absent")]
     [InlineData(3, "no URL path can contain", "", "show", ".")]
     [InlineData(3, "'stucked' is not a status", "", "list", "--status", "stucked")]
+    [InlineData(2, "--since is 'today'", "", "list", "--since", "today")]
     [InlineData(2, "--id", "", "start", "ship")]
     [InlineData(2, "Standard input is not valid JSON in line 2", "{\n,", "start", "ship", "--id", "wrong")]
     [InlineData(2, "Standard input is not valid JSON", "1,\"version\":2", "start", "ship", "--id", "wrong")]

@@ -9,8 +9,9 @@ namespace GrainDb.Engine.Backups;
 
 /// <summary>
 /// Turns a snapshot of <c>system.sagas</c> into its rows at an earlier moment. That keyspace keeps hardly any history,
-/// and needs none: only the index of live sagas ever changes, and their logs determine it. Each live saga also gets a
-/// row that pauses it, because its services may have gone on since.
+/// and needs none: only the index ever changes, and the logs determine it. This class computes the entries of live
+/// sagas, and leaves out the rows of <see cref="SagaIndex"/> with their mark, so that the leaders add them again. Each
+/// live saga also gets a row that pauses it, because its services may have gone on since.
 /// </summary>
 /// <param name="at">The moment.</param>
 /// <param name="now">The version of the added rows.</param>
@@ -59,7 +60,7 @@ internal sealed class RestoredSagas(Timestamp at, Timestamp now)
     private void Take(MvccRow row, List<MvccRow> into)
     {
         var segments = Segments(row);
-        if (segments is not ["definition", ..] && (segments is [_, "live", _] || row.Version.Timestamp > at))
+        if (segments is not ["definition", ..] && (SagaKeys.IsDerived(row.Key.Span) || row.Version.Timestamp > at))
             return;
         into.Add(row);
         if (segments is not [_, "log", _, _])

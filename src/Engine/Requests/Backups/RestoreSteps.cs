@@ -223,8 +223,11 @@ internal sealed class RestoreSteps(
 
     private bool IsData(KeyspaceDescriptor keyspace, MvccRow row) =>
         keyspace.Name != SystemKeyspaces.Sagas
-        || !builtIn.Any(definition =>
-            row.Key.Span.SequenceEqual(SagaKeys.Definition(definition.Name, definition.Version))
+        || !(
+            SagaKeys.IsDerived(row.Key.Span) // the mark of a bucket outlives its sagas
+            || builtIn.Any(definition =>
+                row.Key.Span.SequenceEqual(SagaKeys.Definition(definition.Name, definition.Version))
+            )
         );
 
     private async Task<KeyspaceMap> CreateAsync(

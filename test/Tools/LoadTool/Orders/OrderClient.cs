@@ -38,6 +38,17 @@ internal sealed class OrderClient(HttpClient http, IReadOnlyList<string> endpoin
         );
     }
 
+    /// <summary>Starts a saga without an input.</summary>
+    public async Task StartSagaAsync(string definition, string id, CancellationToken cancellationToken) =>
+        _ = await SendAsync(
+            () =>
+                new HttpRequestMessage(HttpMethod.Post, "/v1/sagas")
+                {
+                    Content = JsonContent.Create(new { id, definition }),
+                },
+            cancellationToken
+        ) ?? throw new InvalidDataException($"there is no definition {definition}");
+
     /// <summary>Reads something; null when it is not there.</summary>
     public Task<JsonElement?> GetAsync(string path, CancellationToken cancellationToken) =>
         SendAsync(() => new HttpRequestMessage(HttpMethod.Get, path), cancellationToken);

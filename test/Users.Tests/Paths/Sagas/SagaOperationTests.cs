@@ -99,6 +99,28 @@ public abstract class SagaOperationTests(SagaClient sagas)
     }
 
     [Fact]
+    public async Task Sagas_are_found_newest_first_by_the_beginning_of_their_id_their_version_and_their_start()
+    {
+        await sagas.DefineAsync("found", 1, Steps, Token);
+        var first = await sagas.StartAsync("found", "found.ada.1", new { Sku = "pear" }, Token);
+        await sagas.StartAsync("found", "found.bob.1", Token);
+        await sagas.DefineAsync("found", 2, Steps, Token);
+        var last = await sagas.StartAsync("found", "found.ada.2", Token);
+        var all = new SagaFilter { Definition = "found" };
+
+        Assert.Equal(("pear", null), (first.Input?.GetProperty("sku").GetString(), last.Input));
+        Assert.Equal(first.StartedAt, (await ListAsync(all))[^1].StartedAt);
+        Assert.Equal(["found.ada.2", "found.bob.1", "found.ada.1"], await IdsAsync(all));
+        Assert.Equal(["found.ada.2", "found.ada.1"], await IdsAsync(new() { Prefix = "found.ada." }));
+        Assert.Equal(["found.bob.1", "found.ada.1"], await IdsAsync(all with { Version = 1 }));
+        Assert.Equal(["found.ada.2"], await IdsAsync(all with { Since = last.StartedAt.ToOffset(new(2, 0, 0)) }));
+        Assert.Empty(await IdsAsync(all with { Since = last.StartedAt.AddMilliseconds(1) }));
+        Assert.Equal(3, (await IdsAsync(all with { Since = DateTimeOffset.MinValue })).Count);
+        await RefusedAsync("invalid_request", () => IdsAsync(new() { Version = 0 }));
+        await RefusedAsync("invalid_request", () => IdsAsync(new() { Prefix = new string('a', 129) }));
+    }
+
+    [Fact]
     public async Task What_is_wrong_is_refused()
     {
         await GetStuckAsync("refusing");

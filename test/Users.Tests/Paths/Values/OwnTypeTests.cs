@@ -44,6 +44,8 @@ public sealed partial class OwnTypeTests(Databases databases)
         {
             IsPaused = true,
             Warning = "w",
+            StartedAt = Time,
+            Input = Step.Input,
             Steps = [Step],
         },
         Step,
@@ -53,6 +55,9 @@ public sealed partial class OwnTypeTests(Databases databases)
             Status = "s",
             Definition = "d",
             Step = "s",
+            Version = 1,
+            Prefix = "p",
+            Since = Time,
             OlderThan = TimeSpan.FromDays(1),
             Region = "r",
         },
