@@ -1,4 +1,5 @@
 using GrainDb.Engine.Wal;
+using GrainDb.Grains;
 using GrainDb.Grains.Node;
 
 namespace GrainDb.Testing;
@@ -32,6 +33,10 @@ internal sealed record ClusterPlan
 
     /// <summary>Comes after everything else, so that it can replace it.</summary>
     public Action<string, ISiloBuilder> ConfigureNode { get; init; } = static (_, _) => { };
+
+    public IReadOnlyList<TestSagaService> SagaServices { get; init; } = [];
+
+    public TimeSpan? LongestSagaPause { get; init; }
 
     public bool ServesHttp { get; init; } = true;
 
@@ -67,6 +72,7 @@ internal sealed record ClusterPlan
                 nameof(options)
             );
 
+        RequireSagaOptions(options);
         var nodes = options
             .Regions.DefaultIfEmpty("node")
             .SelectMany(region =>
@@ -89,8 +95,27 @@ internal sealed record ClusterPlan
             IsTemporary = options.DataDirectory is null,
             Storage = storage,
             ConfigureNode = (_, silo) => options.ConfigureNode?.Invoke(silo),
+            SagaServices = [.. options.SagaServices],
+            LongestSagaPause = options.LongestSagaPause,
             Patience = options.Patience,
         };
+    }
+
+    private static void RequireSagaOptions(GrainDbClusterOptions options)
+    {
+        if (options.LongestSagaPause < TimeSpan.Zero)
+            throw new ArgumentException(
+                $"{nameof(options.LongestSagaPause)} is {options.LongestSagaPause}; it must not be negative",
+                nameof(options)
+            );
+        foreach (var service in options.SagaServices)
+        {
+            var isTaken =
+                GrainDbNode.BuiltInServices.Contains(service.Name, StringComparer.Ordinal)
+                || options.SagaServices.Count(other => other.Name == service.Name) > 1;
+            if ((isTaken ? "another service has this name" : service.Options.WhyNot()) is { } why)
+                throw new ArgumentException($"the saga service '{service.Name}' is invalid: {why}", nameof(options));
+        }
     }
 
     /// <summary>Fewer nodes would leave their ranges without replicas, and more would not find the database.</summary>

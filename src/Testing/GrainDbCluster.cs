@@ -532,25 +532,25 @@ public sealed class GrainDbCluster : IAsyncDisposable
         silo.Services.AddSingleton<IWalFileSystem>(
             new CrashableFileSystem(new NativeFileSystem(), syncs: _plan is { Syncs: true, IsTemporary: false })
         );
-        PreparedNode.AddTo(
-            silo,
-            new NodeOptions
-            {
-                Name = name,
-                Region = node.Region,
-                Weight = weight,
-                DataDirectory = Path.Combine(_plan.DataDirectory, name),
-                BootstrapNodes =
-                [
-                    .. _plan
-                        .Nodes.Take(Math.Min(first - 1 + (first % 2), NodeOptions.MaxBootstrapNodes))
-                        .Select(other => other.Name),
-                ],
-                HttpEndpoint = _plan.ServesHttp ? node.Address.GetLeftPart(UriPartial.Authority) : null,
-            },
-            _plan.Storage
-        );
+        var options = new NodeOptions
+        {
+            Name = name,
+            Region = node.Region,
+            Weight = weight,
+            DataDirectory = Path.Combine(_plan.DataDirectory, name),
+            BootstrapNodes =
+            [
+                .. _plan
+                    .Nodes.Take(Math.Min(first - 1 + (first % 2), NodeOptions.MaxBootstrapNodes))
+                    .Select(other => other.Name),
+            ],
+            HttpEndpoint = _plan.ServesHttp ? node.Address.GetLeftPart(UriPartial.Authority) : null,
+            LongestSagaPause = _plan.LongestSagaPause,
+        };
+        PreparedNode.AddTo(silo, options, _plan.Storage);
         _plan.ConfigureNode(name, silo);
+        foreach (var service in _plan.SagaServices)
+            service.AddTo(silo.Services, options);
     }
 
     /// <summary>

@@ -26,6 +26,15 @@ public sealed class GrainDbClusterOptions
     /// </summary>
     public Action<ISiloBuilder>? ConfigureNode { get; init; }
 
+    /// <summary>The HTTP services that sagas can call. None by default.</summary>
+    public IReadOnlyList<TestSagaService> SagaServices { get; init; } = [];
+
+    /// <summary>
+    /// Shortens each pause between the attempts of a saga's step to this, also one that <c>Retry-After</c> asks for.
+    /// With zero, a failing step uses up its attempts at once. Null, the default, keeps the real pauses.
+    /// </summary>
+    public TimeSpan? LongestSagaPause { get; init; }
+
     /// <summary>
     /// How long a call waits for the nodes before it fails with a <see cref="TimeoutException"/>. A minute by default:
     /// a busy machine takes its time.

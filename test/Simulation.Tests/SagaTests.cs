@@ -26,6 +26,7 @@ public sealed class SagaTests
         Progress.Exceeds(Some, results.Sum(result => result.Crashes), "crashes");
         Progress.Exceeds(Some / 8, results.Sum(result => result.Undos), "steps undone");
         Progress.Exceeds(Some, results.Sum(result => result.Interventions), "interventions");
+        Progress.Exceeds(Some / 2, results.Sum(result => result.Waits), "calls that waited for their turns");
     }
 
     [Theory]
@@ -34,9 +35,11 @@ public sealed class SagaTests
     [InlineData(nameof(SagaFaults.GuessAppended), 1)]
     [InlineData(nameof(SagaFaults.ForgetSent), 18)]
     [InlineData(nameof(SagaFaults.NewKeyPerAttempt), 2)]
-    [InlineData(nameof(SagaFaults.AppendAnyway), 9)]
-    [InlineData(nameof(SagaFaults.SettleNothing), 241)]
-    [InlineData(nameof(SagaFaults.ForgetSkipped), 304)]
+    [InlineData(nameof(SagaFaults.AppendAnyway), 8)]
+    [InlineData(nameof(SagaFaults.SettleNothing), 144)]
+    [InlineData(nameof(SagaFaults.ForgetSkipped), 53)]
+    [InlineData(nameof(SagaFaults.CallOutOfTurn), 5)]
+    [InlineData(nameof(SagaFaults.KeepUnusedPermit), 2)]
     public void An_error_is_noticed(string error, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(SagaFaults), error);

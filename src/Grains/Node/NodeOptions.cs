@@ -126,6 +126,9 @@ public sealed class NodeOptions : INodeSettings
     /// </summary>
     public bool ClocksMayFreeze { get; set; }
 
+    /// <summary>Shortens the pauses between the attempts of a saga's step. Only a test cluster sets it.</summary>
+    internal TimeSpan? LongestSagaPause { get; init; }
+
     /// <summary>The version of the program that runs the node.</summary>
     internal string Version { get; init; } = ProgramVersion.Of(typeof(NodeOptions).Assembly);
 

@@ -86,7 +86,7 @@ internal sealed class SagaActivation(
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        _driver = new SagaDriver(Id, Random.Shared.NextDouble);
+        _driver = calls.CreateDriver(Id, Drive);
         _stopped = _stopping.Token;
         return Task.CompletedTask;
     }
@@ -94,6 +94,7 @@ internal sealed class SagaActivation(
     public override async Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
         await _stopping.CancelAsync();
+        _driver.Permits.ReleaseAll();
         foreach (var watcher in _watchers)
             watcher.TrySetResult();
     }
@@ -108,8 +109,8 @@ internal sealed class SagaActivation(
         ServeAsync(() => ObeyAsync(command, idempotency, timeout));
 
     /// <remarks>
-    /// The supervisor also wakes sagas that are in a slow call. These need not read: their next append finds the rows
-    /// of others.
+    /// The supervisor also wakes sagas that are in a slow call, or wait for their turn. These need not read: their next
+    /// append finds the rows of others, and so does the read at their turn.
     /// </remarks>
     public Task WakeAsync()
     {
@@ -343,7 +344,7 @@ internal sealed class SagaActivation(
 
     private SagaAnswer View(bool isRepeated) =>
         _driver.State is { } state
-            ? new SagaAnswer { Saga = SagaViews.ToView(state, Now), IsRepeated = isRepeated }
+            ? new SagaAnswer { Saga = SagaViews.ToView(state, Now, _driver.WaitReason), IsRepeated = isRepeated }
             : SagaAnswer.Failed(
                 _unusable ?? Failure.NotApplied(ErrorCode.Unavailable, $"the log of saga {Id} is being read")
             );

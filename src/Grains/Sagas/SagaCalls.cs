@@ -1,4 +1,7 @@
+using System.Collections.Frozen;
 using System.Diagnostics;
+using System.Diagnostics.Metrics;
+using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Node;
@@ -10,14 +13,16 @@ namespace GrainDb.Grains.Sagas;
 
 /// <summary>
 /// Calls services within the step's timeout, and measures and traces the calls. Failures are results, not exceptions.
+/// A saga comes here with a call only when the node's <see cref="CallLimiter"/> has given it its turn.
 /// </summary>
 internal sealed class SagaCalls(
     SagaServiceRegistry services,
     CallRecords records,
+    CallLimiter limiter,
     NodeOptions node,
     TimeProvider time,
     ILogger<SagaCalls> logger
-)
+) : IDisposable
 {
     /// <summary>
     /// A service may ignore its cancellation token. The saga waits this much longer than the timeout and then abandons
@@ -26,6 +31,27 @@ internal sealed class SagaCalls(
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(500);
 
     private static readonly Backoff JoinPauses = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1));
+
+    private readonly Meter _meter = CreateMeter(node.Name, limiter);
+
+    public void Dispose() => _meter.Dispose();
+
+    /// <summary>Creates a driver whose calls wait for their turns on this node.</summary>
+    /// <param name="id">The saga's id.</param>
+    /// <param name="drive">Is called in the saga's grain when a turn has come.</param>
+    public SagaDriver CreateDriver(string id, Action drive) =>
+        new(id, Random.Shared.NextDouble)
+        {
+            Permits = new SagaPermits(step => RequestPermit(step, drive)),
+            LongestPause = node.LongestSagaPause,
+        };
+
+    /// <summary>Whether a call is due that may have to wait for its turn. Only the saga's activation knows.</summary>
+    public bool MayWaitForTurn(SagaState state, DateTimeOffset now) =>
+        SagaMachine
+            .Next(state, now, FrozenSet<string>.Empty)
+            .OfType<SagaAction.Call>()
+            .Any(call => KindOf(call.Step.Step) != SagaCallKind.BuiltIn);
 
     public async Task<SagaCallResult> CallAsync(SagaState state, SagaAction.Call call, CancellationToken stopping)
     {
@@ -105,6 +131,39 @@ internal sealed class SagaCalls(
         {
             SagasLog.ServiceThrew(logger, exception, state.Id, step.Step.Service, "settle");
             return exception.WithCauses();
+        }
+    }
+
+    private static Meter CreateMeter(string node, CallLimiter limiter)
+    {
+        var meter = ProcessMeter.OfNode(node);
+        meter.CreateObservableGauge(
+            "graindb.saga.calls.waiting",
+            () => limiter.Waiting,
+            "{call}",
+            "Calls of steps that wait on this node for their turn at a service."
+        );
+        return meter;
+    }
+
+    /// <summary>A call of a service that this node lacks fails at once, so it needs no bound.</summary>
+    private SagaCallKind KindOf(SagaStep step) => services.Find(step.Service)?.KindOf(step) ?? SagaCallKind.BuiltIn;
+
+    private CallLimiter.Permit? RequestPermit(SagaStep step, Action drive)
+    {
+        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var permit = limiter.Request(step, KindOf(step), turn.SetResult);
+        if (permit is { IsGranted: false })
+            _ = DriveAtTurnAsync();
+        return permit;
+
+        // Another saga grants the turn. The await returns to this saga's grain, and never inside the driver.
+        async Task DriveAtTurnAsync()
+        {
+            await turn.Task.ConfigureAwait(
+                ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.ForceYielding
+            );
+            drive();
         }
     }
 

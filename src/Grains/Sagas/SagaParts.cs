@@ -1,3 +1,4 @@
+using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Sagas.Indexing;
@@ -18,6 +19,7 @@ internal static class SagaParts
         services.AddSingleton<SagaServiceRegistry>();
         services.AddSingleton<SagaDefinitions>();
         services.AddSingleton<SagaLog>();
+        services.AddSingleton<CallLimiter>();
         services.AddSingleton<SagaCalls>();
         services.AddSingleton<CallRecords>();
         services.AddSingleton<TransactionRecords>();

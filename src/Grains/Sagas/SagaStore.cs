@@ -21,6 +21,7 @@ internal sealed class SagaStore(
     SagaList list,
     SagaHomes homes,
     SagaRoutes routes,
+    SagaCalls calls,
     DatabaseTime time,
     ILogger<SagaStore> logger
 ) : ISagaStore
@@ -40,7 +41,7 @@ internal sealed class SagaStore(
         var budget = new TimeBudget(time, timeout);
         if (
             !SagaDefinition.IsReachable(start.Id)
-            && (await ReadAsync(start.Id, timeout, cancellationToken)).Failure is { } absent
+            && (await ReadAsync(start.Id, timeout, showsWait: false, cancellationToken)).Failure is { } absent
         )
             return SagaAnswer.Failed(
                 absent.Code == ErrorCode.SagaNotFound
@@ -76,13 +77,13 @@ internal sealed class SagaStore(
                 return waited;
             if (
                 waited.Failure is not null
-                && await ReadAsync(id, timeout, cancellationToken) is { } found
+                && await ReadAsync(id, timeout, showsWait: false, cancellationToken) is { } found
                 && (found.Failure is not null || found.Saga!.Summary.HasEnded)
             )
                 return found;
         }
 
-        return await ReadAsync(id, timeout, cancellationToken);
+        return await ReadAsync(id, timeout, showsWait: true, cancellationToken);
     }
 
     public async Task<SagaAnswer> ActAsync(
@@ -265,7 +266,12 @@ internal sealed class SagaStore(
     private static bool IsLast(ReadOnlyMemory<byte> row) =>
         SagaJson.Decode(row.Span) is SagaEvent.Ended or SagaEvent.Operator { Action: SagaOperatorAction.Close };
 
-    private async Task<SagaAnswer> ReadAsync(string id, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<SagaAnswer> ReadAsync(
+        string id,
+        TimeSpan timeout,
+        bool showsWait,
+        CancellationToken cancellationToken
+    )
     {
         if (!SagaId.IsValid(id))
             return SagaAnswer.Failed(NotFound(id));
@@ -275,6 +281,14 @@ internal sealed class SagaStore(
             if (read.Failure is not null || read.Definition is null)
                 return SagaAnswer.Failed(read.Failure ?? NotFound(id));
             var state = SagaState.Of(read.Definition, read.Rows.Select(row => SagaJson.Decode(row.Span)));
+
+            // The log does not show that a call waits for its turn.
+            if (
+                showsWait
+                && calls.MayWaitForTurn(state, time.GetUtcNow())
+                && await WaitAsync(id, int.MaxValue, TimeSpan.Zero, cancellationToken) is { Failure: null } active
+            )
+                return active;
             return new SagaAnswer { Saga = SagaViews.ToView(state, time.GetUtcNow()) };
         }
         catch (Exception exception) when (exception is InvalidDataException or JsonException)

@@ -1,4 +1,4 @@
-using System.Text;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Sagas;
@@ -8,8 +8,12 @@ namespace GrainDb.Grains.Sagas;
 /// <summary>Converts sagas to the records that callers get.</summary>
 internal static class SagaViews
 {
-    public static SagaView ToView(SagaState state, DateTimeOffset now) =>
-        new(ToSummary(state, now), ToBytes(state.Input), [.. state.Steps.Select(step => ToView(state, step, now))])
+    public static SagaView ToView(SagaState state, DateTimeOffset now, string? waitReason = null) =>
+        new(
+            ToSummary(state, now, waitReason),
+            ToBytes(state.Input),
+            [.. state.Steps.Select(step => ToView(state, step, now))]
+        )
         {
             IsPastPivot = state.IsPastPivot,
             IsOverdue = state.IsOverdue,
@@ -33,11 +37,11 @@ internal static class SagaViews
             UpdatedAt = row.UpdatedAt,
         };
 
-    private static SagaSummary ToSummary(SagaState state, DateTimeOffset now) =>
+    private static SagaSummary ToSummary(SagaState state, DateTimeOffset now, string? waitReason) =>
         ToSummary(SagaIndexRow.Of(state)) with
         {
             Status = SagaJson.NameOf(state.StatusAt(now)),
-            Reason = state.WhyHere(now),
+            Reason = waitReason ?? state.WhyHere(now),
         };
 
     private static SagaStepView ToView(SagaState state, SagaStepState step, DateTimeOffset now) =>
@@ -66,5 +70,5 @@ internal static class SagaViews
         };
 
     private static byte[] ToBytes(JsonElement element) =>
-        element.ValueKind == JsonValueKind.Undefined ? [] : Encoding.UTF8.GetBytes(element.GetRawText());
+        element.ValueKind == JsonValueKind.Undefined ? [] : JsonMarshal.GetRawUtf8Value(element).ToArray();
 }

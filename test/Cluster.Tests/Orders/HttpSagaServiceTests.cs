@@ -8,6 +8,7 @@ using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Keys;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Cluster.Tests.Orders;
@@ -65,7 +66,25 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
             .CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken);
         Assert.Equal(expected, result.Status);
         Assert.Contains(reason, result.Reason, StringComparison.Ordinal);
-        Assert.Equal(expected == SagaCallStatus.Transient ? 3 : 1, http.Requests.Count);
+        Assert.Single(http.Requests);
+    }
+
+    [Theory]
+    [InlineData(429, "30", 30)]
+    [InlineData(503, "Thu, 01 Jan 2026 00:01:00 GMT", 60)]
+    [InlineData(503, "Wed, 31 Dec 2025 00:00:00 GMT", 0)]
+    [InlineData(503, "soon", 0)]
+    public async Task A_service_says_when_it_wants_the_next_attempt(int status, string retryAfter, int seconds)
+    {
+        using var answer = Answer(status, "");
+        answer.Headers.TryAddWithoutValidation("Date", "Thu, 01 Jan 2026 00:00:00 GMT");
+        answer.Headers.TryAddWithoutValidation("Retry-After", retryAfter);
+        using var http = new Outside((_, _) => Task.FromResult(answer));
+
+        var result = await Service(http)
+            .CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken);
+
+        Assert.Equal((SagaCallStatus.Transient, TimeSpan.FromSeconds(seconds)), (result.Status, result.RetryAfter));
     }
 
     [Fact]
@@ -236,26 +255,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
     }
 
     [Fact]
-    public async Task Between_two_tries_of_one_attempt_a_persons_word_is_heard()
-    {
-        var saga = cluster.NewName("saga");
-        HttpSagaService other = null!;
-        using var http = new Outside(
-            async (_, cancellationToken) =>
-            {
-                Assert.Null(await other.SettleAsync(Call(saga), isDone: false, default, cancellationToken));
-                return Answer(503, "");
-            }
-        );
-        other = Service(http, node: 1);
-
-        var result = await Service(http).CallAsync(Call(saga), TestContext.Current.CancellationToken);
-
-        Assert.Equal((SagaCallStatus.Rejected, 1), (result.Status, http.Requests.Count));
-    }
-
-    [Fact]
-    public async Task A_connection_that_does_not_come_about_in_time_is_tried_again_and_tells_its_cause()
+    public async Task A_connection_that_does_not_come_about_in_time_is_transient_and_tells_its_cause()
     {
         // This is how SocketsHttpHandler reports its ConnectTimeout.
         var timeout = new TimeoutException("no connection", new IOException("the lookup is slow"));
@@ -264,7 +264,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
         var result = await Service(http)
             .CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken);
 
-        Assert.Equal((SagaCallStatus.Transient, 3), (result.Status, http.Requests.Count));
+        Assert.Equal((SagaCallStatus.Transient, 1), (result.Status, http.Requests.Count));
         Assert.EndsWith("the lookup is slow", result.Reason, StringComparison.Ordinal);
     }
 
@@ -290,7 +290,8 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
             Forms(0),
             time
         );
-        var result = await service.CallAsync(call, TestContext.Current.CancellationToken);
+        using var calls = ActivatorUtilities.CreateInstance<SagaCalls>(cluster.Nodes.Nodes[0].Services, time);
+        var result = await calls.CallAsync(service, call, TestContext.Current.CancellationToken);
         Assert.Equal((SagaCallStatus.Unknown, 1), (result.Status, http.Requests.Count));
     }
 

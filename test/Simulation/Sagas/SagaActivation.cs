@@ -13,7 +13,9 @@ internal sealed class SagaActivation
     private readonly SagaProfile _profile;
     private readonly SimulatedSagaLog _log;
     private readonly SimulatedServices _services;
+    private readonly SimulatedLimiter _limiter;
     private readonly SagaDriver _driver;
+    private int _calls;
     private TimeSpan _clock;
     private DateTimeOffset _failedOverAt;
     private bool _isDriving;
@@ -24,11 +26,16 @@ internal sealed class SagaActivation
         SagaProfile profile,
         SimulatedSagaLog log,
         SimulatedServices services,
+        SimulatedLimiter limiter,
         Random random
     )
     {
         (_world, _profile, _log, _services) = (world, profile, log, services);
-        _driver = new SagaDriver(SagaRun.Id, random.NextDouble);
+        _limiter = limiter;
+        _driver = new SagaDriver(SagaRun.Id, random.NextDouble)
+        {
+            Permits = new SagaPermits(step => limiter.Request(step, Drive)),
+        };
     }
 
     public bool IsAlive { get; private set; } = true;
@@ -37,7 +44,12 @@ internal sealed class SagaActivation
 
     public DateTimeOffset Now => DateTimeOffset.UnixEpoch + TimeSpan.FromDays(1) + _world.Elapsed + _clock;
 
-    public void Crash() => IsAlive = false;
+    public void Crash()
+    {
+        IsAlive = false;
+        CountCalls(-_calls);
+        _driver.Permits.ReleaseAll();
+    }
 
     /// <summary>For a while another node should run the saga. The activation leaves if it may by then.</summary>
     public void Displace(TimeSpan duration, bool leaves)
@@ -165,6 +177,7 @@ internal sealed class SagaActivation
         }
 
         var isAnswered = false;
+        CountCalls(1);
         _services.Send(SagaCall.Of(state, call.Step, call.IsUndo, call.Attempt), call.Step.Step.Kind, Answer);
         _world.Schedule(call.Step.Step.Timeout, null, () =>
             Answer(new SagaCallResult(SagaCallStatus.Unknown, default, "no answer in time"))
@@ -175,8 +188,18 @@ internal sealed class SagaActivation
             if (isAnswered)
                 return;
             isAnswered = true;
-            Then(() => _driver.Answered(call, result));
+            Then(() =>
+            {
+                CountCalls(-1);
+                _driver.Answered(call, result);
+            });
         }
+    }
+
+    private void CountCalls(int calls)
+    {
+        _calls += calls;
+        _limiter.Count(calls);
     }
 
     /// <summary>An operator's decision, which the step's service records before the saga does.</summary>

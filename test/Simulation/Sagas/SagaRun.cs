@@ -11,13 +11,15 @@ namespace GrainDb.Simulation.Sagas;
 /// <param name="Crashes">Crashes of activations.</param>
 /// <param name="Undos">Steps that were undone.</param>
 /// <param name="Interventions">What people did.</param>
+/// <param name="Waits">Calls that waited for their turns.</param>
 internal sealed record SagaRunResult(
     int Seed,
     IReadOnlyList<string> Violations,
     SagaStatus? End,
     int Crashes,
     int Undos,
-    int Interventions
+    int Interventions,
+    int Waits
 );
 
 /// <summary>
@@ -37,6 +39,7 @@ internal sealed class SagaRun
     private readonly SagaProfile _profile;
     private readonly SimulatedSagaLog _log;
     private readonly SimulatedServices _services;
+    private readonly SimulatedLimiter _limiter;
     private readonly Random _random;
     private readonly List<SagaActivation> _activations = [];
     private readonly HashSet<string> _saidDone = [];
@@ -54,6 +57,7 @@ internal sealed class SagaRun
         _random = world.NewRandom("people");
         _log = new SimulatedSagaLog(world, _profile);
         _services = new SimulatedServices(world, _profile);
+        _limiter = new SimulatedLimiter(world);
     }
 
     public static SagaRunResult One(int seed, Trace trace)
@@ -75,18 +79,20 @@ internal sealed class SagaRun
             rows.OfType<SagaEvent.Ended>().FirstOrDefault()?.Status,
             run._crashes,
             rows.OfType<SagaEvent.UndoCompleted>().Count(),
-            run._interventions
+            run._interventions,
+            run._limiter.Waits
         );
     }
 
     private void Run()
     {
+        _limiter.Compete(_profile.Definition.Steps[0]);
         Start();
         Supervise();
         Crash();
         Interfere();
         _world.RunUntil(() => false, Trouble);
-        _isCalm = _log.IsCalm = _services.IsCalm = true;
+        _isCalm = _log.IsCalm = _services.IsCalm = _limiter.IsCalm = true;
         if (!_world.RunUntil(HasEnded, EndWithin) && _world.Failures.Count == 0)
             _world.Fail($"it does not end: {string.Join(", ", Decoded().TakeLast(12))}");
         var rows = _log.Rows.Count;
@@ -133,6 +139,7 @@ internal sealed class SagaRun
                     _profile,
                     _log,
                     _services,
+                    _limiter,
                     _world.NewRandom($"activation{_crashes}{_activations.Count}")
                 )
             );
@@ -264,6 +271,8 @@ internal sealed class SagaRun
         var log = Decoded();
         if (log.Count != rows || log.Count(row => row is SagaEvent.Ended) != 1)
             _world.Fail($"the log goes on after the end, or ends twice: {string.Join(", ", log.TakeLast(6))}");
+        if (!_limiter.IsEmpty)
+            _world.Fail("the saga has ended, and still has a permit");
         var state = SagaState.Of(_profile.Definition, log);
         foreach (var step in state.Steps)
         {

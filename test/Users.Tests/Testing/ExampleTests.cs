@@ -21,21 +21,25 @@ public sealed class BasketTests
 // End of the example.
 public sealed class ExampleTests
 {
-    [Fact]
-    public void The_page_shows_the_example_that_runs()
+    [Theory]
+    [InlineData("ExampleTests.cs", "using GrainDb.Testing;\n")]
+    [InlineData(
+        "OrderTests.cs",
+        "using System.Net;\nusing GrainDb.Client;\nusing GrainDb.Testing;\n"
+            + "using Microsoft.Extensions.DependencyInjection;\n"
+    )]
+    public void The_page_shows_the_example_that_runs(string file, string usings)
     {
-        var source = File.ReadAllText(
-            Path.Combine(Repository.Root, "test", "Users.Tests", "Testing", "ExampleTests.cs")
-        );
+        var source = File.ReadAllText(Path.Combine(Repository.Root, "test", "Users.Tests", "Testing", file));
         var example = source[
-            source.IndexOf("public sealed class BasketTests", StringComparison.Ordinal)..source.IndexOf(
+            source.IndexOf("public sealed class ", StringComparison.Ordinal)..source.IndexOf(
                 "\n// End of",
                 StringComparison.Ordinal
             )
         ];
 
         Assert.Contains(
-            $"```csharp\nusing GrainDb.Testing;\nusing Xunit;\n\n{example}```",
+            $"```csharp\n{usings}using Xunit;\n\n{example}```",
             File.ReadAllText(Path.Combine(Repository.Root, "docs", "testing.md")),
             StringComparison.Ordinal
         );

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Headers;
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
 using GrainDb.Shared;
@@ -7,10 +8,10 @@ namespace GrainDb.Grains.Sagas.Http;
 
 /// <summary>
 /// Maps the status code of an HTTP service to the result of a call. 2xx: completed. 422: rejected for a business
-/// reason. 429 and 503: worth another try at once. 408, 409 and other 5xx: the outcome is unknown. Anything else, such
-/// as a redirect, is a mistake in the configuration, the definition or the service.
+/// reason. 429 and 503: worth another attempt. 408, 409 and other 5xx: the outcome is unknown. Anything else, such as a
+/// redirect, is a mistake in the configuration, the definition or the service.
 /// <para>
-/// A proxy can answer 503 after the service has done the work. That is safe, because each try has the same key, and a
+/// A proxy can answer 503 after the service has done the work. That is safe, because each call has the same key, and a
 /// saga that turns back undoes every step that it has called without a rejection.
 /// </para>
 /// <para>
@@ -39,6 +40,16 @@ internal static class HttpAnswer
             >= 300 and < 400 => Bug($"answered {number}: redirects are not followed"),
             _ => Bug(Reason(number, body)),
         };
+    }
+
+    /// <summary>
+    /// Reads <c>Retry-After</c>; zero if it is missing or invalid. A date counts from the response's own <c>Date</c>,
+    /// because the service's clock may differ from this node's.
+    /// </summary>
+    public static TimeSpan RetryAfter(HttpResponseHeaders headers, DateTimeOffset now)
+    {
+        var pause = headers.RetryAfter?.Delta ?? (headers.RetryAfter?.Date - (headers.Date ?? now));
+        return pause > TimeSpan.Zero ? pause.Value : TimeSpan.Zero;
     }
 
     private static SagaCallResult Completed(int number, ReadOnlySpan<byte> body)

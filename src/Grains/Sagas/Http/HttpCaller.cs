@@ -6,11 +6,11 @@ namespace GrainDb.Grains.Sagas.Http;
 
 /// <summary>
 /// The connections of one node to HTTP services. They reach only the configured addresses: no redirects, proxies or
-/// cookies.
+/// cookies. Their number has no bound here, because a call would wait for a connection within its timeout.
+/// <see cref="Engine.Sagas.CallLimiter"/> bounds the calls.
 /// </summary>
 internal sealed class HttpCaller : IDisposable
 {
-    private const int MaxConnectionsPerService = 64;
     private const int MaxHeaderKilobytes = 16;
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
@@ -30,7 +30,6 @@ internal sealed class HttpCaller : IDisposable
                 ConnectCallback = new HostAddresses().OpenAsync,
                 ConnectTimeout = ConnectTimeout,
                 PooledConnectionLifetime = ConnectionLifetime,
-                MaxConnectionsPerServer = MaxConnectionsPerService,
                 MaxResponseHeadersLength = MaxHeaderKilobytes,
                 AutomaticDecompression = DecompressionMethods.None,
                 SslOptions = OutgoingTls.Options,

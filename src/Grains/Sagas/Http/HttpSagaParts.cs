@@ -17,7 +17,9 @@ internal static class HttpSagaParts
             services.AddSingleton<ISagaService>(provider => new HttpSagaService(
                 service,
                 http.AllowedTargets,
-                provider.GetRequiredService<HttpCaller>().Invoker,
+                // A test cluster registers an invoker under the name of each service that its test stands in for.
+                provider.GetKeyedService<HttpMessageInvoker>(service.Name)
+                    ?? provider.GetRequiredService<HttpCaller>().Invoker,
                 provider.GetRequiredService<CallRecords>(),
                 provider.GetRequiredService<HttpKeyForms>(),
                 provider.GetRequiredService<TimeProvider>()

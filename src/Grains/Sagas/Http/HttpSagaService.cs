@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -5,8 +6,6 @@ using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using Polly;
-using Polly.Retry;
 
 namespace GrainDb.Grains.Sagas.Http;
 
@@ -27,36 +26,15 @@ internal sealed class HttpSagaService(
 {
     public const string IdempotencyHeader = "Idempotency-Key";
 
-    /// <summary>Requests within one attempt. Another one follows only after a transient failure.</summary>
-    private const int MaxTries = 3;
-
     private static readonly MediaTypeHeaderValue JsonType = new("application/json");
-
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
-
-    private readonly ResiliencePipeline<SagaCallResult> _retries = new ResiliencePipelineBuilder<SagaCallResult>
-    {
-        TimeProvider = time,
-    }
-        .AddRetry(
-            new RetryStrategyOptions<SagaCallResult>
-            {
-                ShouldHandle = new PredicateBuilder<SagaCallResult>().HandleResult(result =>
-                    result.Status == SagaCallStatus.Transient
-                ),
-                MaxRetryAttempts = MaxTries - 1,
-                Delay = FirstPause,
-                BackoffType = DelayBackoffType.Exponential,
-                UseJitter = true,
-            }
-        )
-        .Build();
 
     public string Name => options.Name;
 
     public IReadOnlyDictionary<string, string?> Actions => options.Actions;
 
     public bool QuotesKeys => options.QuotedKeys;
+
+    public SagaCallKind KindOf(SagaStep step) => SagaCallKind.External;
 
     public async Task<SagaCallResult> CallAsync(SagaCall call, CancellationToken cancellationToken)
     {
@@ -66,32 +44,15 @@ internal sealed class HttpSagaService(
                 default,
                 $"{SagaHttpOptions.TargetOf(options.Url)} is not an allowed target; add it to SagaTargets"
             );
-        using var timeout = new CancellationTokenSource(call.Timeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
-        try
-        {
-            var (unknown, isQuoted) = await forms.FindAsync(call, linked.Token);
-            if (unknown is not null)
-                return new SagaCallResult(SagaCallStatus.Transient, default, unknown.Detail);
-            var key = call.IdempotencyKey;
-            if (isQuoted)
-                key = $"\"{key}\""; // names contain no characters that need escaping
+        var (unknown, isQuoted) = await forms.FindAsync(call, cancellationToken);
+        if (unknown is not null)
+            return new SagaCallResult(SagaCallStatus.Transient, default, unknown.Detail);
+        var key = call.IdempotencyKey;
+        if (isQuoted)
+            key = $"\"{key}\""; // names contain no characters that need escaping
 
-            // Read the records before each try: another activation may have begun the undo, or a person may have
-            // settled the step.
-            return await _retries.ExecuteAsync(
-                async token => await records.BeginAsync(call, token) ?? await PostAsync(call, key, token),
-                linked.Token
-            );
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return new SagaCallResult(
-                SagaCallStatus.Unknown,
-                default,
-                $"no answer within {call.Timeout.TotalSeconds} s"
-            );
-        }
+        // Another activation may have begun the undo, or a person may have settled the step.
+        return await records.BeginAsync(call, cancellationToken) ?? await PostAsync(call, key, cancellationToken);
     }
 
     public Task<string?> SettleAsync(
@@ -132,7 +93,13 @@ internal sealed class HttpSagaService(
         {
             using var response = await http.SendAsync(request, cancellationToken);
             var (body, isTooLong) = await ReadAsync(response.Content, cancellationToken);
-            return HttpAnswer.Read(response.StatusCode, body, isTooLong);
+            var result = HttpAnswer.Read(response.StatusCode, body, isTooLong);
+            return result.Status == SagaCallStatus.Transient
+                ? result with
+                {
+                    RetryAfter = HttpAnswer.RetryAfter(response.Headers, time.GetUtcNow()),
+                }
+                : result;
         }
         catch (HttpRequestException exception)
         {
@@ -181,10 +148,12 @@ internal sealed class HttpSagaService(
         CancellationToken cancellationToken
     )
     {
-        var buffer = new byte[SagaLimits.MaxDocumentBytes + 1];
+        const int Enough = SagaLimits.MaxDocumentBytes + 1;
         await using var stream = await content.ReadAsStreamAsync(cancellationToken);
-        var length = await stream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellationToken);
-        return length > SagaLimits.MaxDocumentBytes ? ([], true) : (buffer[..length], false);
+        using var rented = MemoryPool<byte>.Shared.Rent(Enough);
+        var buffer = rented.Memory[..Enough];
+        var length = await stream.ReadAtLeastAsync(buffer, Enough, throwOnEndOfStream: false, cancellationToken);
+        return length == Enough ? ([], true) : (buffer[..length].ToArray(), false);
     }
 
     private sealed record HttpCallBody(string Saga, string Step, string Action, JsonElement Input, JsonElement Output);

@@ -21,17 +21,18 @@ internal sealed class TransactionRecords(OpenTransactions open)
         CancellationToken cancellationToken
     )
     {
-        var rows = new Dictionary<string, ScanItem?>(StringComparer.Ordinal);
-        foreach (var key in new[] { keys.Do, keys.Undo })
+        // Both at once, because the transaction may hold a busy key, for which others wait.
+        var records = await Task.WhenAll(ReadOneAsync(keys.Do), ReadOneAsync(keys.Undo));
+        return KnownRows.Of(new Dictionary<string, ScanItem?>(records, StringComparer.Ordinal));
+
+        async Task<KeyValuePair<string, ScanItem?>> ReadOneAsync(string key)
         {
             var bytes = keys.Rows.Read(key).Start;
             var read = await Find(transaction).ReadAsync(keys.Rows.Name, bytes, timeout, cancellationToken);
             if (read.Failure is { } failure)
                 throw new GrainDbException(failure);
-            rows[key] = read.Found ? new ScanItem(bytes, read.Version, read.ContentType, read.Value) : null;
+            return new(key, read.Found ? new ScanItem(bytes, read.Version, read.ContentType, read.Value) : null);
         }
-
-        return KnownRows.Of(rows);
     }
 
     /// <summary>Adds records to the transaction's writes.</summary>
