@@ -74,7 +74,7 @@ internal static class SagaMachine
                 jitter,
                 isBug: true
             ),
-            _ => Failed(step, call.IsUndo, reason, now, jitter, isBug: false),
+            _ => Postponed(Failed(step, call.IsUndo, reason, now, jitter, isBug: false), result.RetryAfter),
         };
     }
 
@@ -316,6 +316,13 @@ internal static class SagaMachine
             isExhausted,
             isBug
         );
+    }
+
+    /// <summary>Keeps the pause that a service has asked for, up to the longest that a definition may have.</summary>
+    private static SagaEvent.AttemptFailed Postponed(SagaEvent.AttemptFailed failed, TimeSpan retryAfter)
+    {
+        var earliest = failed.At + (retryAfter < SagaLimits.MaxTimeout ? retryAfter : SagaLimits.MaxTimeout);
+        return earliest > failed.RetryAt ? failed with { RetryAt = earliest } : failed;
     }
 
     internal static string LogFullReason(SagaState state) =>
