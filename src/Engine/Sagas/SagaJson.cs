@@ -1,6 +1,8 @@
-using System.Text;
+using System.Collections.Frozen;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Unicode;
 
 namespace GrainDb.Engine.Sagas;
 
@@ -12,7 +14,7 @@ internal static class SagaJson
 
     /// <summary>Returns the name of a status, kind or outcome in rows and answers.</summary>
     public static string NameOf<T>(T value)
-        where T : struct, Enum => JsonNamingPolicy.CamelCase.ConvertName(value.ToString());
+        where T : struct, Enum => Names<T>.ByValue[value];
 
     /// <summary>Encodes a row of the log.</summary>
     public static byte[] Encode(SagaEvent row) => JsonSerializer.SerializeToUtf8Bytes(row, Options);
@@ -31,8 +33,17 @@ internal static class SagaJson
     {
         if (document.ValueKind == JsonValueKind.Undefined)
             return null;
-        if (Encoding.UTF8.GetByteCount(document.GetRawText()) is var bytes and > SagaLimits.MaxDocumentBytes)
-            return $"it has {bytes} bytes; the limit is {SagaLimits.MaxDocumentBytes}";
+        var json = JsonMarshal.GetRawUtf8Value(document);
+        if (json.Length > SagaLimits.MaxDocumentBytes)
+            return $"it has {json.Length} bytes; the limit is {SagaLimits.MaxDocumentBytes}";
+
+        // Most documents have too few brackets to be deep, and no escape that could be half of a pair.
+        if (
+            json.Count((byte)'{') + json.Count((byte)'[') <= SagaLimits.MaxDocumentDepth
+            && !json.Contains((byte)'\\')
+            && Utf8.IsValid(json)
+        )
+            return null;
         try
         {
             return IsShallow(document, SagaLimits.MaxDocumentDepth)
@@ -76,5 +87,12 @@ internal static class SagaJson
         options.Converters.Add(new JsonStringEnumConverter(JsonNamingPolicy.CamelCase));
         options.MakeReadOnly(populateMissingResolver: true);
         return options;
+    }
+
+    private static class Names<T>
+        where T : struct, Enum
+    {
+        public static readonly FrozenDictionary<T, string> ByValue = Enum.GetValues<T>()
+            .ToFrozenDictionary(value => value, value => JsonNamingPolicy.CamelCase.ConvertName(value.ToString()));
     }
 }
