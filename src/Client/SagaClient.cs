@@ -231,13 +231,13 @@ public sealed class SagaClient
         return ActAsync(id, new("close", Reason: reason), cancellationToken);
     }
 
-    private static byte[] ToJson<T>(T value, JsonTypeInfo<T> type)
+    internal static byte[] ToJson<T>(T value, JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
         return ValueJson.Write(value, type);
     }
 
-    private static string Require(string name, [CallerArgumentExpression(nameof(name))] string? parameter = null)
+    internal static string Require(string name, [CallerArgumentExpression(nameof(name))] string? parameter = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name, parameter);
         return name;
@@ -251,13 +251,13 @@ public sealed class SagaClient
 
     private Task<Saga> BeginAsync(string definition, string id, byte[] input, CancellationToken cancellationToken)
     {
-        RunningDelegate.Current?.RefuseChange(_client, "a saga");
+        RunningDelegate.Current?.RefuseSagaChange(_client);
         return _backend.StartAsync(Require(definition), Require(id), input, cancellationToken);
     }
 
     private Task<Saga> ActAsync(string id, SagaAction action, CancellationToken cancellationToken)
     {
-        RunningDelegate.Current?.RefuseChange(_client, "a saga");
+        RunningDelegate.Current?.RefuseSagaChange(_client);
         return _backend.ActAsync(Require(id), action, cancellationToken);
     }
 }

@@ -17,9 +17,10 @@ namespace GrainDb.Client;
 /// so the database refuses them only then.
 /// </para>
 /// </summary>
-public sealed class Transaction
+public sealed partial class Transaction
 {
     private readonly IBackend _backend;
+    private readonly SagaClient _sagas;
     private readonly TransactionCalls _calls;
     private readonly TransactionOptions _options;
     private readonly TransactionAttempts<QualifiedKey> _attempts;
@@ -33,7 +34,7 @@ public sealed class Transaction
     private Session? _session;
 
     private Transaction(
-        IBackend backend,
+        GrainDbClient client,
         IOpenTransaction open,
         TransactionCalls calls,
         TransactionOptions options,
@@ -42,7 +43,8 @@ public sealed class Transaction
     )
     {
         _rules = rules;
-        _backend = backend;
+        _backend = client.Backend;
+        _sagas = client.Sagas;
         Open = open;
         _calls = calls;
         _options = options;
@@ -229,22 +231,23 @@ public sealed class Transaction
 
     /// <summary>Runs the delegate, and again if this client's knowledge of its unique rules was outdated.</summary>
     internal static Task<T> AttemptAsync<T>(
-        IBackend backend,
+        GrainDbClient client,
         Func<Transaction, Task<T>> work,
         TransactionOptions options,
         TransactionAttempts<QualifiedKey> attempts,
         CancellationToken cancellationToken
     )
     {
+        var backend = client.Backend;
         var rules = new HashSet<UniqueRule>();
         return backend.UniqueRules.RunAsync(new UniqueStore(backend, cancellationToken), rules, () =>
-            RunOnceAsync(backend, work, options, attempts, rules, cancellationToken)
+            RunOnceAsync(client, work, options, attempts, rules, cancellationToken)
         );
     }
 
     /// <summary>Begins a transaction, runs the delegate, waits for its calls, and commits.</summary>
     private static async Task<T> RunOnceAsync<T>(
-        IBackend backend,
+        GrainDbClient client,
         Func<Transaction, Task<T>> work,
         TransactionOptions options,
         TransactionAttempts<QualifiedKey> attempts,
@@ -252,12 +255,13 @@ public sealed class Transaction
         CancellationToken cancellationToken
     )
     {
+        var backend = client.Backend;
         var calls = new TransactionCalls();
         var claim = attempts.Claim;
         using var open = await backend.Transactions.BeginAsync(options, claim, calls.Fail, cancellationToken);
         attempts.NoteBegin(couldQueue: claim is not { Keys: [_, ..] } || open.HasClaim);
 
-        var transaction = new Transaction(backend, open, calls, options, attempts, rules);
+        var transaction = new Transaction(client, open, calls, options, attempts, rules);
 
         // A read-only transaction has no other way to write what it has found, and meets no conflict.
         if (!options.IsReadOnly)
@@ -267,7 +271,7 @@ public sealed class Transaction
         {
             var result = await calls.RunAsync(() => work(transaction), cancellationToken);
             isCommitSent = !cancellationToken.IsCancellationRequested;
-            await open.CommitAsync(transaction._session, cancellationToken);
+            await open.CommitAsync(transaction._session, transaction._sagaChanges, cancellationToken);
             return result;
         }
         catch when (!isCommitSent)

@@ -9,6 +9,7 @@ using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wiring;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
+using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
@@ -157,6 +158,7 @@ internal static class EngineServices
             Carrier = provider.GetRequiredService<EnvelopeCarrier>(),
             EventualCarrier = ActivatorUtilities.CreateInstance<EventualCarrier>(provider),
             Fronts = ActivatorUtilities.CreateInstance<TransactionFronts>(provider),
+            FormSagaWrites = (changes, budget) => provider.GetRequiredService<SagaOutbox>().FormAsync(changes, budget),
             Secrets = SecretNumbers.Next,
         };
 }

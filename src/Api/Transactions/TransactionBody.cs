@@ -75,6 +75,13 @@ internal sealed record CommitBody
     public List<TransactWriteBody?>? Writes { get; set; }
 
     [Description(
+        "Up to 1000 starts, signals and cancellations of sagas, which take effect in this order, together with the "
+            + "writes. One that is refused aborts the transaction. They need the rights of POST /v1/sagas, and "
+            + "takesRead. A repeated commit must have the same ones."
+    )]
+    public List<CommitSagaBody?>? Sagas { get; set; }
+
+    [Description(
         "A timestamp before the snapshot. A later change of a key that the transaction writes is a conflict too. Send "
             + "it if the writes depend on a read from before the begin. Needs takesRead."
     )]

@@ -93,7 +93,10 @@ internal static class TransactionRoutes
             .WithName("commitTransaction")
             .OfTransaction()
             .WithSummary("Commit a transaction")
-            .WithDescription("Commits all writes at one timestamp, or none. A repeated request gets the same answer.")
+            .WithDescription(
+                "Commits all writes and changes of sagas at one timestamp, or none. "
+                    + "A repeated request gets the same answer."
+            )
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithJsonBody(typeof(CommitBody), required: false)
             .WithAnswer(
@@ -119,6 +122,11 @@ internal static class TransactionRoutes
                 ErrorCode.SnapshotTooOld,
                 ErrorCode.MemoryFull,
                 ErrorCode.Corruption,
+                ErrorCode.SagaNotFound,
+                ErrorCode.SagaDefinitionNotFound,
+                ErrorCode.SagaStateConflict,
+                ErrorCode.SagaPastPivot,
+                ErrorCode.RegionNotFound,
             ]);
 
     private static void MapRollback(this IEndpointRouteBuilder routes, RequestDelegate rollback) =>

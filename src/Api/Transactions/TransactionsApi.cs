@@ -6,6 +6,7 @@ using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Http;
@@ -91,7 +92,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
             options.MaxRequestBytes
         );
         var unchangedSince = BindUnchangedSince(body?.UnchangedSince);
-        var writes = await BindWritesAsync(context, request, body);
+        var (writes, sagas) = await BindChangesAsync(context, request, body);
 
         // The transaction's id tells whether an earlier attempt has committed, whatever has become of its key. And a
         // late attempt needs no refusal, which the coordinator would keep as the outcome of the whole transaction.
@@ -102,6 +103,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
             request.Transaction,
             Caller.Of(context)?.Key.Id,
             writes,
+            sagas,
             unchangedSince,
             stamp,
             request.Timeout,
@@ -145,21 +147,22 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
         return null;
     }
 
-    /// <summary>Binds the writes of a commit. If one is refused, the transaction must not commit without it.</summary>
-    private async ValueTask<IReadOnlyList<TransactWrite>> BindWritesAsync(
+    /// <summary>Binds the changes of a commit. If one is refused, the transaction must not commit without it.</summary>
+    private async ValueTask<(IReadOnlyList<TransactWrite> Writes, SagaChange[] Sagas)> BindChangesAsync(
         HttpContext context,
         TransactionRequest request,
         CommitBody? body
     )
     {
-        if (body?.Writes is not [_, ..])
-            return [];
         var caller = Caller.Of(context);
         try
         {
+            var sagas = CommitSagas.Bind(body?.Sagas, caller);
+            if (body?.Writes is not [_, ..])
+                return ([], sagas);
             var asked = _binder.Bind(new() { Writes = body.Writes }, idempotency: null);
             caller?.Require(asked);
-            return (caller?.Sign(asked) ?? asked).Writes;
+            return ((caller?.Sign(asked) ?? asked).Writes, sagas);
         }
         catch (GrainDbException refused)
         {
@@ -174,7 +177,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
 
             // An earlier request has committed it, perhaps at a node with other limits. This one gets its answer.
 #pragma warning disable MA0054 // The outcome goes before the refusal.
-            return end.Outcome == Outcome.Applied ? [] : throw new GrainDbException(end);
+            return end.Outcome == Outcome.Applied ? ([], []) : throw new GrainDbException(end);
 #pragma warning restore MA0054
         }
     }

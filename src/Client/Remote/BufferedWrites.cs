@@ -51,11 +51,11 @@ internal sealed class BufferedWrites
     }
 
     /// <summary>Returns the body of the commit; null for none. No call may be running.</summary>
-    public ReadOnlyMemory<byte>? ToBody(long? unchangedSince)
+    public ReadOnlyMemory<byte>? ToBody(IReadOnlyList<PendingSagaChange> sagas, long? unchangedSince)
     {
-        if (_writes.Count == 0 && unchangedSince is null)
+        if (_writes.Count == 0 && sagas.Count == 0 && unchangedSince is null)
             return null;
-        return TransactionBodies.OfCommit(_writes.Values, unchangedSince);
+        return TransactionBodies.OfCommit(_writes.Values, sagas, unchangedSince);
     }
 
     private static bool IsPlain(ReadOnlySpan<char> mediaType) =>

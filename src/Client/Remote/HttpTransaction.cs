@@ -80,17 +80,22 @@ internal sealed class HttpTransaction(
             await SendAsync(link, change, cancellationToken);
     }
 
-    public async Task CommitAsync(Session? session, CancellationToken cancellationToken)
+    public async Task CommitAsync(
+        Session? session,
+        IReadOnlyList<PendingSagaChange> sagas,
+        CancellationToken cancellationToken
+    )
     {
         // The delegate has made no call, so the database knows nothing of it.
-        if (begin.Sent is not { } sent)
+        if (begin.Sent is null)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            return;
+            if (sagas.Count == 0)
+                return;
         }
 
-        var link = await sent;
-        var call = Call.Commit($"{link.Path}/commit", _buffered.ToBody(begin.UnchangedSince), session);
+        var link = await begin.RequireAsync(first: null, isGet: false);
+        var call = Call.Commit($"{link.Path}/commit", _buffered.ToBody(sagas, begin.UnchangedSince), session);
         (await transport.SendAsync(link.Share(call.Named("commit")), cancellationToken)).Require();
     }
 

@@ -52,10 +52,15 @@ internal static class TransactionBodies
                 json.WriteString("lastDuration"u8, Durations.Format(claim.LastDuration));
         });
 
-    public static ReadOnlyMemory<byte> OfCommit(IReadOnlyList<KeyChange> writes, long? unchangedSince) =>
-        Write(writes, json =>
+    public static ReadOnlyMemory<byte> OfCommit(
+        IReadOnlyList<KeyChange> writes,
+        IReadOnlyList<PendingSagaChange> sagas,
+        long? unchangedSince
+    ) => Write(writes, json =>
         {
             WriteAll(json, "writes"u8, writes, WriteChange);
+            if (sagas.Count > 0)
+                WriteAll(json, "sagas"u8, sagas, WriteSagaChange);
             if (unchangedSince is { } since)
                 json.WriteString("unchangedSince"u8, Versions.ToText(since));
         });
@@ -125,6 +130,40 @@ internal static class TransactionBodies
             json.WriteNumber("atMost"u8, most);
         else
             json.WriteString("version"u8, check.Condition.Version);
+    }
+
+    private static void WriteSagaChange(Utf8JsonWriter json, PendingSagaChange change)
+    {
+        switch (change)
+        {
+            case PendingSagaChange.Start start:
+                json.WriteStartObject("start"u8);
+                json.WriteString("definition"u8, start.Definition);
+                if (start.Version is { } version)
+                    json.WriteNumber("version"u8, version);
+                WriteDocument(json, "input"u8, start.Input);
+                break;
+            case PendingSagaChange.Signal signal:
+                json.WriteStartObject("signal"u8);
+                json.WriteString("name"u8, signal.Name);
+                WriteDocument(json, "value"u8, signal.Value);
+                break;
+            case PendingSagaChange.Cancel cancel:
+                json.WriteStartObject("cancel"u8);
+                json.WriteString("reason"u8, cancel.Reason);
+                break;
+        }
+
+        json.WriteString("id"u8, change.Id);
+        json.WriteEndObject();
+    }
+
+    private static void WriteDocument(Utf8JsonWriter json, ReadOnlySpan<byte> name, byte[] document)
+    {
+        if (document is [])
+            return;
+        json.WritePropertyName(name);
+        json.WriteRawValue(document, skipInputValidation: true);
     }
 
     private static void WriteChange(Utf8JsonWriter json, KeyChange change)

@@ -59,6 +59,27 @@ internal sealed class SagaDriver
             : null;
 
     /// <summary>
+    /// Returns a driver that forms the batches of a transaction, beside the saga's activation. It takes each open call
+    /// for under way, so that it schedules no compensation which that activation would still hold back.
+    /// </summary>
+    public static SagaDriver Beside(string id, SagaState? state, DateTimeOffset failedOverAt)
+    {
+        var driver = new SagaDriver(id, jitter: static () => 0)
+        {
+            State = state,
+            _isLoaded = true,
+            _failedOverAt = failedOverAt,
+        };
+        foreach (var step in state?.Steps ?? [])
+        {
+            if (step.Status is SagaStepStatus.Scheduled or SagaStepStatus.Undoing)
+                driver._inFlight.Add(step.Step.Name);
+        }
+
+        return driver;
+    }
+
+    /// <summary>
     /// The saga's state as last read from its log; null before the first read, and if there is no such saga.
     /// </summary>
     public SagaState? State { get; private set; }

@@ -10,9 +10,11 @@ using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Wiring;
@@ -78,6 +80,9 @@ internal sealed record NodeEnvironment
 
     /// <summary>The way to the grains of transactions; null if the host has none.</summary>
     public ITransactionFronts? Fronts { get; init; }
+
+    /// <inheritdoc cref="CoordinatorContext.FormSagaWrites"/>
+    public Func<IReadOnlyList<SagaChange>, TimeBudget, Task<SagaWrites>>? FormSagaWrites { get; init; }
 
     /// <summary>Random numbers that nobody can guess, for the ids of transactions and leases.</summary>
     public required Func<ulong> Secrets { get; init; }

@@ -153,5 +153,6 @@ internal sealed class RequestParts : IDisposable
                 ? new NodeClocks(host.Nodes, host.Time).ReadPresentAsync
                 : null,
             Random = host.Secrets,
+            FormSagaWrites = host.FormSagaWrites,
         };
 }

@@ -4,6 +4,7 @@ using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Queries;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Wiring;
@@ -109,6 +110,7 @@ internal sealed class TransactionStore(
         TransactionId transaction,
         string? apiKeyId,
         IReadOnlyList<TransactWrite> writes,
+        IReadOnlyList<SagaChange> sagas,
         Timestamp unchangedSince,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
@@ -119,6 +121,7 @@ internal sealed class TransactionStore(
         var commit = new CoordinatorCall(transaction, CoordinatorVerb.Commit)
         {
             Writes = [.. writes],
+            Sagas = sagas.Count == 0 ? null : [.. sagas],
             UnchangedSince = unchangedSince,
             Idempotency = idempotency,
         };

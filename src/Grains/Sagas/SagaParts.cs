@@ -26,6 +26,7 @@ internal static class SagaParts
         services.AddSingleton<SagaList>();
 
         services.AddSingleton<SagaRoutes>();
+        services.AddSingleton<SagaOutbox>();
         services.AddSingleton<ISagaStore, SagaStore>();
         services.AddPart<SagaSupervisor>();
         services.AddPart<SagaCensus>();

@@ -43,11 +43,7 @@ internal sealed class SagaStore(
             !SagaDefinition.IsReachable(start.Id)
             && (await ReadAsync(start.Id, timeout, showsWait: false, cancellationToken)).Failure is { } absent
         )
-            return SagaAnswer.Failed(
-                absent.Code == ErrorCode.SagaNotFound
-                    ? Invalid($"a saga cannot have the id '{start.Id}', because no URL path can contain it")
-                    : absent
-            );
+            return SagaAnswer.Failed(absent.Code == ErrorCode.SagaNotFound ? Unreachable(start.Id) : absent);
         start = start with
         {
             TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C } activity ? activity.Id : null,
@@ -205,13 +201,16 @@ internal sealed class SagaStore(
             : SagaDefinitionPage.Failed(failure);
     }
 
-    private static Failure NotFound(string id) =>
+    public static Failure Unreachable(string id) =>
+        Invalid($"a saga cannot have the id '{id}', because no URL path can contain it");
+
+    public static Failure NotFound(string id) =>
         Failure.NotApplied(
             ErrorCode.SagaNotFound,
             $"there is no saga '{(id.Length <= SagaLimits.MaxIdLength ? id : id[..SagaLimits.MaxIdLength])}'"
         );
 
-    private static Failure? Validate(SagaStart start)
+    public static Failure? Validate(SagaStart start)
     {
         if (!SagaId.IsValid(start.Id))
             return Invalid($"a saga's id is {SagaId.Rule}");
@@ -220,7 +219,7 @@ internal sealed class SagaStore(
         return CheckDocument(start.Input, "the input", isRequired: true);
     }
 
-    private static Failure? Validate(SagaCommand command)
+    public static Failure? Validate(SagaCommand command)
     {
         if (command.Kind == SagaCommandKind.Signal && !SagaDefinition.IsName(command.Target, SagaLimits.MaxNameLength))
             return Invalid($"a signal's name is 1 to {SagaLimits.MaxNameLength} of A-Z a-z 0-9 . _ -");

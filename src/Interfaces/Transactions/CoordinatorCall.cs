@@ -1,5 +1,6 @@
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Interfaces.Transactions;
 
@@ -45,6 +46,10 @@ internal sealed record CoordinatorCall(
     /// <summary>Of a commit: the written keys must have no version above it. Zero for the snapshot.</summary>
     [Id(8)]
     public Timestamp UnchangedSince { get; init; }
+
+    /// <summary>The changes of sagas that come with a commit; null for none, as from a node of 0.7.0.</summary>
+    [Id(9)]
+    public SagaChange[]? Sagas { get; init; }
 
     /// <summary>Returns the answer of a node that does not have the transaction.</summary>
     public object? NotFound() =>

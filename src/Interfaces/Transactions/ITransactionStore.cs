@@ -1,5 +1,6 @@
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Interfaces.Transactions;
 
@@ -225,14 +226,15 @@ public interface ITransactionStore
     );
 
     /// <summary>
-    /// The same after some last puts and deletes. One that is refused aborts the transaction. A repeated call ignores
-    /// them. Unless <paramref name="unchangedSince"/> is zero, a key that the transaction writes must have no version
-    /// above it, even below the snapshot.
+    /// The same after some last puts and deletes, and with changes of sagas. One that is refused aborts the
+    /// transaction. A repeated call ignores them. Unless <paramref name="unchangedSince"/> is zero, a key that the
+    /// transaction writes must have no version above it, even below the snapshot.
     /// </summary>
     Task<CommitResult> WriteAndCommitAsync(
         TransactionId transaction,
         string? apiKeyId,
         IReadOnlyList<TransactWrite> writes,
+        IReadOnlyList<SagaChange> sagas,
         Timestamp unchangedSince,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,

@@ -1,7 +1,9 @@
+using GrainDb.Api.Sagas;
 using GrainDb.Client;
 using GrainDb.Client.Core.Backend;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Server.Backend;
@@ -63,7 +65,11 @@ internal sealed class NodeTransaction(
             cancellationToken
         );
 
-    public async Task CommitAsync(Session? session, CancellationToken cancellationToken)
+    public async Task CommitAsync(
+        Session? session,
+        IReadOnlyList<PendingSagaChange> sagas,
+        CancellationToken cancellationToken
+    )
     {
         var result = await CallAsync(
             new("commit"),
@@ -71,7 +77,16 @@ internal sealed class NodeTransaction(
             {
                 NodeRequests.CheckSession(session);
                 return (
-                    await node.Transactions.CommitAsync(id, apiKeyId: null, idempotency: null, left, token)
+                    await node.Transactions.WriteAndCommitAsync(
+                        id,
+                        apiKeyId: null,
+                        writes: [],
+                        [.. sagas.Select(ToChange)],
+                        unchangedSince: Timestamp.Zero,
+                        idempotency: null,
+                        left,
+                        token
+                    )
                 ).OrThrow();
             },
             cancellationToken
@@ -103,4 +118,13 @@ internal sealed class NodeTransaction(
         var token = cancellationToken.CanBeCanceled ? cancellationToken : cancellation;
         return node.CallAsync(call with { IsInTransaction = true }, left => attempt(begun.Id, left, token), token);
     }
+
+    private static SagaChange ToChange(PendingSagaChange change) =>
+        change switch
+        {
+            PendingSagaChange.Start start => SagaChange.OfStart(start.Id, start.Definition, start.Version, start.Input),
+            PendingSagaChange.Signal signal => SagaChange.OfSignal(signal.Id, signal.Name, signal.Value),
+            PendingSagaChange.Cancel cancel => SagaChange.OfCancel(cancel.Id, SagaRequest.UnnamedActor, cancel.Reason),
+            _ => throw new ArgumentOutOfRangeException(nameof(change), change, "unknown change"),
+        };
 }

@@ -148,7 +148,7 @@ internal sealed class NodeTransactions(NodeAccess node) : ITransactionBackend
             await (
                 cancellationToken.IsCancellationRequested
                     ? holder.RollBackAsync()
-                    : holder.CommitAsync(session: null, CancellationToken.None)
+                    : holder.CommitAsync(session: null, sagas: [], CancellationToken.None)
             );
         };
     }

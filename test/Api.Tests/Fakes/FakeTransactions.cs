@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Tests.Fakes;
@@ -213,12 +214,13 @@ internal sealed class FakeTransactions(FakeStore store) : ITransactionStore
         TransactionId transaction,
         string? apiKeyId,
         IReadOnlyList<TransactWrite> writes,
+        IReadOnlyList<SagaChange> sagas,
         Timestamp unchangedSince,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
     ) =>
-        writes is [] && unchangedSince.IsZero
+        writes is [] && sagas is [] && unchangedSince.IsZero
             ? CommitAsync(transaction, apiKeyId, idempotency, timeout, cancellationToken)
             : throw new NotSupportedException();
 

@@ -211,6 +211,7 @@ public sealed class RealNodeContractTests : IDisposable
             """{"steps":[{"name":"a","service":"payment","action":"charge","compensation":"refund","waitFor":"go"}]}"""
         );
         await SendAsync("GET /v1/saga-definitions/d/1");
+        await ChangeSagasInCommitAsync();
         foreach (var end in new[] { "cancel", "close" })
         {
             var saga = $"/v1/sagas/{await SendAsync("POST /v1/sagas", """{"definition":"d"}""", "id")}";
@@ -219,6 +220,39 @@ public sealed class RealNodeContractTests : IDisposable
             await SendAsync($"GET {saga}");
             await SendAsync($"GET {saga}/history");
         }
+    }
+
+    /// <summary>The commit's route admits readers and keys with scopes, but its sagas must not.</summary>
+    private async Task ChangeSagasInCommitAsync()
+    {
+        const string Commit = """
+            {"sagas":[{"start":{"id":"t","definition":"d","version":1,"input":{"a":1}}},
+                      {"signal":{"id":"t","name":"other","value":null}},
+                      {"cancel":{"id":"t","reason":"to see the answer","actor":"ada"}}]}
+            """;
+        var admin = _client.DefaultRequestHeaders.Authorization;
+        foreach (
+            var (rights, status) in new[]
+            {
+                ("""{"name":"r","role":"reader"}""", HttpStatusCode.Forbidden),
+                ("""{"name":"s","role":"writer","keyspaces":[{"name":"s"}]}""", HttpStatusCode.Forbidden),
+                ("""{"name":"w","role":"writer"}""", HttpStatusCode.OK),
+            }
+        )
+        {
+            var secret = await SendAsync("POST /v1/admin/keys", rights, "key");
+            _client.DefaultRequestHeaders.Authorization = new("Bearer", secret.GetString());
+            var transaction = $"/v1/txn/{await SendAsync("POST /v1/txn", member: "id")}";
+            using var body = new StringContent(Commit, Encoding.UTF8, "application/json");
+            using var commit = await _client.PostAsync(new Uri($"{transaction}/commit", UriKind.Relative), body, Token);
+            _client.DefaultRequestHeaders.Authorization = admin;
+
+            Assert.Equal(status, commit.StatusCode);
+            var outcome = await SendAsync($"GET {transaction}", member: "status");
+            Assert.Equal(status == HttpStatusCode.OK ? "committed" : "aborted", outcome.GetString());
+        }
+
+        Assert.Equal("cancelled by ada: to see the answer", $"{await SendAsync("GET /v1/sagas/t", member: "reason")}");
     }
 
     private async Task OperateAsync()

@@ -232,6 +232,7 @@ internal sealed class SimulatedProgram(ClientProcess process, Func<string> choos
                         open.Id,
                         apiKeyId: null,
                         open.Writes,
+                        sagas: [],
                         unchangedSince: default,
                         idempotency: null,
                         Timeout,

@@ -318,6 +318,7 @@ internal sealed class TransactionSession
             Id,
             apiKeyId: null,
             [.. _writes.Values.Select(write => new TransactWrite(DataKeyspace.Name, write, Increment: null))],
+            sagas: [],
             UnchangedSince,
             stamp,
             CommitTimeout,

@@ -64,8 +64,9 @@ internal interface IOpenTransaction : IDisposable
     Task WriteAsync(KeyChange change, CancellationToken cancellationToken);
 
     /// <param name="session">Sees the writes afterwards; null for none.</param>
+    /// <param name="sagas">They take effect together with the writes.</param>
     /// <param name="cancellationToken">Ends the waiting. A commit that has begun continues.</param>
-    Task CommitAsync(Session? session, CancellationToken cancellationToken);
+    Task CommitAsync(Session? session, IReadOnlyList<PendingSagaChange> sagas, CancellationToken cancellationToken);
 
     /// <summary>
     /// Frees what the node keeps for the transaction, and its claim. It never fails, because the node also does that by

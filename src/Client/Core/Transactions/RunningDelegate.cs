@@ -31,12 +31,21 @@ internal sealed class RunningDelegate(IBackend backend, TransactionCalls calls)
 
     /// <summary>The same for a call that no transaction can have.</summary>
     /// <param name="caller">The client that makes it.</param>
-    /// <param name="what">Its object, such as "a saga".</param>
+    /// <param name="what">Its object, such as "an eventual keyspace".</param>
     public void RefuseChange(IBackend caller, string what) =>
         Refuse(
             caller,
             $"A transaction's delegate has changed {what}. That is no part of the transaction, and would take effect "
                 + "in each attempt, also if none commits. Move the call before or behind TransactAsync."
+        );
+
+    /// <summary>The same for a call of <see cref="SagaClient"/>.</summary>
+    public void RefuseSagaChange(IBackend caller) =>
+        Refuse(
+            caller,
+            "A transaction's delegate has changed a saga through db.Sagas. That is no part of the transaction, and "
+                + "would take effect in each attempt, also if none commits. Call txn.StartSagaAsync, "
+                + "txn.SignalSagaAsync or txn.CancelSagaAsync, or move the call before or behind TransactAsync."
         );
 
     private void Refuse(IBackend caller, string message)

@@ -2,6 +2,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Transactions;
@@ -109,6 +110,9 @@ internal sealed record CoordinatorContext
     /// Null on a node whose clocks cannot freeze.
     /// </summary>
     internal Func<Task<Timestamp?>>? ReadPresent { get; init; }
+
+    /// <summary>Decides the changes of sagas that a commit brings; null on a node that runs no sagas.</summary>
+    internal Func<IReadOnlyList<SagaChange>, TimeBudget, Task<SagaWrites>>? FormSagaWrites { get; init; }
 
     internal Contention Contention { get; init; } = new();
 

@@ -4,6 +4,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Shared;
 
@@ -12,6 +13,9 @@ namespace GrainDb.Engine.Transactions;
 /// <summary>Commits a transaction.</summary>
 internal sealed partial class TransactionCoordinator
 {
+    /// <summary>Only the commit uses it.</summary>
+    private SagaWrites _sagas = SagaWrites.None;
+
     /// <summary>
     /// Commits the transaction. A repeated call returns the same answer; if that was unknown, it returns the outcome
     /// once it is known.
@@ -83,7 +87,10 @@ internal sealed partial class TransactionCoordinator
         try
         {
             var budget = _context.Budget(timeout);
-            if ((await AcceptAllAsync(call.Writes, budget) ?? FindClaimed()) is { } refused)
+            var refused = await AcceptAllAsync(call.Writes, budget)
+                ?? FindClaimed()
+                ?? await AcceptSagasAsync(call.Sagas, budget);
+            if (refused is not null)
             {
                 outcome = CommitOutcome.Aborted(refused);
             }
@@ -102,7 +109,7 @@ internal sealed partial class TransactionCoordinator
                     deciding = failure is null
                         ? new DistributedCommit(_context, Id, participants, findings: null)
                         {
-                            IsAwaited = HasClaim,
+                            IsAwaited = HasClaim || _sagas.Writes.Count > 0,
                             AdvisesSnapshot = IsInteractive && _validates,
                         }
                         : null;
@@ -117,10 +124,38 @@ internal sealed partial class TransactionCoordinator
             throw;
         }
 
+        outcome = _sagas.HideKeys(outcome);
         Note(outcome);
         commit.SetResult(outcome.ToResult());
         if (outcome.Status == TransactionStatus.Unknown)
-            Note(await deciding!.FindOutcomeAsync());
+        {
+            outcome = await deciding!.FindOutcomeAsync();
+            Note(outcome);
+        }
+
+        if (outcome.Status == TransactionStatus.Committed)
+            _sagas.Committed();
+    }
+
+    private async ValueTask<Failure?> AcceptSagasAsync(SagaChange[]? changes, TimeBudget budget)
+    {
+        if (changes is null)
+            return null;
+        if (_options.ReadOnly)
+            return Invalid("the transaction is read-only");
+        if (_context.FormSagaWrites is not { } form)
+            return Invalid("this node runs no sagas");
+        _sagas = await form(changes, budget);
+        lock (_gate)
+        {
+            foreach (var (keyspace, write) in _sagas.Writes)
+            {
+                if (Keep(keyspace, write, isOfCommit: true) is { } tooLarge)
+                    return tooLarge;
+            }
+        }
+
+        return _sagas.Refusal;
     }
 
     private async ValueTask<Failure?> AcceptAllAsync(TransactWrite[] writes, TimeBudget budget)
@@ -305,16 +340,20 @@ internal sealed partial class TransactionCoordinator
             TransactionCoordinator of,
             Timestamp unchangedSince,
             IdempotencyStamp? idempotency
-        ) =>
-            new(
+        )
+        {
+            var snapshot = of.HasClaim && CoordinatorFaults.TrustClaim ? of._context.Clock.Now() : of.ReadTimestamp;
+
+            // The rows of sagas depend on a later read than the snapshot, unless the client has read there too.
+            var isOfSagas = of._sagas.WritesTo(keyspace.Name);
+            return new(
                 range,
                 keyspace,
                 new TransactionWork
                 {
                     Transaction = of.Id,
-                    ReadTimestamp =
-                        of.HasClaim && CoordinatorFaults.TrustClaim ? of._context.Clock.Now() : of.ReadTimestamp,
-                    UnchangedSince = Writes.Count > 0 ? unchangedSince : Timestamp.Zero,
+                    ReadTimestamp = isOfSagas && Reads is null ? Timestamp.Later(snapshot, of._sagas.ReadAt) : snapshot,
+                    UnchangedSince = Writes.Count > 0 && !isOfSagas ? unchangedSince : Timestamp.Zero,
                     Deadline = TransactionDeadline.Of(of.Id),
                     Generation = 0,
                     Writes = [.. Writes],
@@ -323,5 +362,6 @@ internal sealed partial class TransactionCoordinator
                     Idempotency = idempotency,
                 }
             );
+        }
     }
 }

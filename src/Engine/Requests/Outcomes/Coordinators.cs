@@ -142,7 +142,7 @@ internal sealed class Coordinators(
     /// </summary>
     private bool NeedsFront(CoordinatorCall call) =>
         fronts is not null
-        && call is { Writes: [], UnchangedSince.IsZero: true }
+        && call is { Writes: [], Sagas: null, UnchangedSince.IsZero: true }
         && !open.Contains(call.Transaction)
         && !regions.IsCoordinatorInRegion(call.Transaction)
         && !(FindOtherNode(call.Transaction) is { } node && nodes.IsUp(node));

@@ -203,14 +203,20 @@ internal sealed class TransactionOutcomes(
     private bool IsExpired(TransactionId transaction, Failure? failure) =>
         failure is { Code: ErrorCode.TransactionNotFound } && search.MayHaveBegun(transaction);
 
-    /// <summary>A coordinator or a leader of 0.7.0 would commit without the check of <c>unchangedSince</c>.</summary>
-    private static Failure? FindRefusal(CoordinatorCall commit, CatalogSnapshot? view) =>
-        commit.UnchangedSince.IsZero || view?.AllNodesKnow(NodeRow.FormatOf080) == true
-            ? FirstCopies.CheckWrite(view)
-            : Failure.NotApplied(
-                ErrorCode.InvalidRequest,
-                "unchangedSince needs all nodes to run 0.8.0 or later; a begin answers takesRead when they do"
-            );
+    /// <summary>
+    /// A coordinator or a leader of 0.7.0 would commit without the check of <c>unchangedSince</c>, and such a
+    /// coordinator without the changes of sagas.
+    /// </summary>
+    private static Failure? FindRefusal(CoordinatorCall commit, CatalogSnapshot? view)
+    {
+        if (commit is { Sagas: null, UnchangedSince.IsZero: true } || view?.AllNodesKnow(NodeRow.FormatOf080) == true)
+            return FirstCopies.CheckWrite(view);
+        var what = commit.Sagas is null ? "unchangedSince" : "a change of a saga in a transaction";
+        return Failure.NotApplied(
+            ErrorCode.InvalidRequest,
+            $"{what} needs all nodes to run 0.8.0 or later; a begin answers takesRead when they do"
+        );
+    }
 
     /// <summary>
     /// A commit or a rollback gives up a transaction whose node is silent, like one whose node is gone.

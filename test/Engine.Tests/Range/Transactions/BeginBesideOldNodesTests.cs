@@ -5,6 +5,7 @@ using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Tests.Transactions;
@@ -57,6 +58,17 @@ public sealed class BeginBesideOldNodesTests : IDisposable
     }
 
     [Fact]
+    public void Beside_an_old_node_a_commit_with_a_saga_is_refused()
+    {
+        _views.Current = _views.Refreshed = WithOtherNode(NodeRow.FormatOf070);
+
+        var refusal = Commit(Begin().Id, Timestamp.Zero, [SagaChange.OfStart("s", "order", version: null, default)]);
+
+        Assert.StartsWith("a change of a saga in a transaction needs", refusal?.Detail, StringComparison.Ordinal);
+        Assert.Null(Stored());
+    }
+
+    [Fact]
     public void A_node_that_has_not_yet_seen_the_last_upgrade_takes_the_commit()
     {
         (_views.Current, _views.Refreshed) = (WithOtherNode(NodeRow.FormatOf070), WithOtherNode(NodeRow.FormatOf080));
@@ -106,12 +118,13 @@ public sealed class BeginBesideOldNodesTests : IDisposable
         return _cluster.Run(_node, () => _coordinators.BeginAsync(options, Timeout, CancellationToken.None));
     }
 
-    private Failure? Commit(TransactionId id, Timestamp unchangedSince)
+    private Failure? Commit(TransactionId id, Timestamp unchangedSince, SagaChange[]? sagas = null)
     {
         var commit = new CoordinatorCall(id, CoordinatorVerb.Commit)
         {
             Writes = [new TransactWrite("ordered", ObservedTransaction.Put("a", "1", default), null)],
             UnchangedSince = unchangedSince,
+            Sagas = sagas,
         };
         return _cluster
             .Run(_node, () => _outcomes.CommitAsync(commit, apiKeyId: null, Timeout, CancellationToken.None))

@@ -1,0 +1,43 @@
+using System.Diagnostics;
+
+namespace GrainDb.Interfaces.Sagas;
+
+/// <summary>A start, a signal or a cancellation that commits together with a transaction.</summary>
+/// <param name="Saga">The saga's id.</param>
+/// <param name="Start">The start; null for a command.</param>
+/// <param name="Command">The signal or the cancellation; null for a start.</param>
+[GenerateSerializer, Immutable, Alias("graindb.saga-change")]
+public sealed record SagaChange(
+    [property: Id(0)] string Saga,
+    [property: Id(1)] SagaStart? Start,
+    [property: Id(2)] SagaCommand? Command
+)
+{
+    /// <summary>The most changes of one transaction.</summary>
+    public const int MaxPerTransaction = 1_000;
+
+    /// <summary>Starts a saga, in the trace of the present request.</summary>
+    /// <param name="id">The saga's id.</param>
+    /// <param name="definition">Name of its definition.</param>
+    /// <param name="version">The version; null for the newest.</param>
+    /// <param name="input">JSON as UTF-8; empty for null.</param>
+    public static SagaChange OfStart(string id, string definition, int? version, ReadOnlyMemory<byte> input)
+    {
+        var start = new SagaStart(id, definition, version, input.IsEmpty ? "null"u8.ToArray() : input)
+        {
+            TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C } activity ? activity.Id : null,
+        };
+        return new(id, start, Command: null);
+    }
+
+    /// <summary>Sends a signal.</summary>
+    /// <param name="id">The saga's id.</param>
+    /// <param name="name">The signal's name.</param>
+    /// <param name="value">JSON as UTF-8; empty for none.</param>
+    public static SagaChange OfSignal(string id, string name, ReadOnlyMemory<byte> value) =>
+        new(id, Start: null, new(SagaCommandKind.Signal, name, Actor: "", Reason: "", value));
+
+    /// <summary>Cancels a saga.</summary>
+    public static SagaChange OfCancel(string id, string actor, string? reason) =>
+        new(id, Start: null, new(SagaCommandKind.Cancel, Target: null, actor, reason ?? "", Payload: default));
+}
