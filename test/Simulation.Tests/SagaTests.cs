@@ -47,18 +47,27 @@ public sealed class SagaTests
     }
 
     [Fact]
+    public void No_seed_breaks_a_promise_if_transactions_append_beside_the_activations()
+    {
+        var results = Run(Some, usesTransactions: true);
+
+        Assert.Empty(results.SelectMany(result => result.Violations.Select(broken => $"{result.Seed}: {broken}")));
+        Progress.Exceeds(Some / 2, results.Sum(result => result.Commits), "commits");
+    }
+
+    [Fact]
     public void A_seed_says_everything()
     {
         Assert.Equal(TraceOf(3), TraceOf(3));
         Assert.NotEqual(TraceOf(3), TraceOf(4));
     }
 
-    private static List<SagaRunResult> Run(int many) =>
+    private static List<SagaRunResult> Run(int many, bool usesTransactions = false) =>
         [
             .. Enumerable
                 .Range(Effort.FirstSeed, many)
                 .AsParallel()
-                .Select(seed => SagaRun.One(seed, Trace.None))
+                .Select(seed => SagaRun.One(seed, Trace.None, usesTransactions))
                 .OrderBy(result => result.Seed),
         ];
 

@@ -12,6 +12,7 @@ namespace GrainDb.Simulation.Sagas;
 /// <param name="Undos">Steps that were undone.</param>
 /// <param name="Interventions">What people did.</param>
 /// <param name="Waits">Calls that waited for their turns.</param>
+/// <param name="Commits">Transactions that have appended to the log.</param>
 internal sealed record SagaRunResult(
     int Seed,
     IReadOnlyList<string> Violations,
@@ -19,7 +20,8 @@ internal sealed record SagaRunResult(
     int Crashes,
     int Undos,
     int Interventions,
-    int Waits
+    int Waits,
+    int Commits
 );
 
 /// <summary>
@@ -40,6 +42,7 @@ internal sealed class SagaRun
     private readonly SimulatedSagaLog _log;
     private readonly SimulatedServices _services;
     private readonly SimulatedLimiter _limiter;
+    private readonly SimulatedCommits? _commits;
     private readonly Random _random;
     private readonly List<SagaActivation> _activations = [];
     private readonly HashSet<string> _saidDone = [];
@@ -50,7 +53,7 @@ internal sealed class SagaRun
     private int _signals;
     private bool _isCalm;
 
-    private SagaRun(World world)
+    private SagaRun(World world, bool usesTransactions)
     {
         _world = world;
         _profile = SagaProfile.Draw(world.NewRandom("profile"));
@@ -58,11 +61,13 @@ internal sealed class SagaRun
         _log = new SimulatedSagaLog(world, _profile);
         _services = new SimulatedServices(world, _profile);
         _limiter = new SimulatedLimiter(world);
+        _commits = usesTransactions ? new SimulatedCommits(world, _profile, _log) : null;
     }
 
-    public static SagaRunResult One(int seed, Trace trace)
+    /// <summary>With transactions, half of all starts, signals and cancellations come with a commit.</summary>
+    public static SagaRunResult One(int seed, Trace trace, bool usesTransactions = false)
     {
-        var run = new SagaRun(new World(seed, trace));
+        var run = new SagaRun(new World(seed, trace), usesTransactions);
         try
         {
             run.Run();
@@ -80,7 +85,8 @@ internal sealed class SagaRun
             run._crashes,
             rows.OfType<SagaEvent.UndoCompleted>().Count(),
             run._interventions,
-            run._limiter.Waits
+            run._limiter.Waits,
+            run._commits?.Count ?? 0
         );
     }
 
@@ -107,8 +113,8 @@ internal sealed class SagaRun
 
     /// <summary>A caller tries until it is told that it started.</summary>
     private void Start() =>
-        Someone()
-            .Propose(
+        Request(
+            mayCommit: true,
                 done =>
                     SagaProposal.Start(
                         Id,
@@ -127,6 +133,19 @@ internal sealed class SagaRun
                         _world.Schedule(TimeSpan.FromMilliseconds(50), null, Start);
                 }
             );
+
+    private void Request(
+        bool mayCommit,
+        Func<Action<SagaVerdict>, SagaProposal> make,
+        TimeSpan patience,
+        Action<SagaVerdict?> done
+    )
+    {
+        if (mayCommit && _commits is not null && _random.Next(2) == 0)
+            _commits.Commit(make, Someone().Now, done);
+        else
+            Someone().Propose(make, patience, done);
+    }
 
     /// <summary>Any living activation, or a new one where there is room.</summary>
     private SagaActivation Someone()
@@ -178,7 +197,7 @@ internal sealed class SagaRun
                     Someone().JumpClock(_profile.ClockJump * ((_random.NextDouble() * 2) - 1));
                     break;
                 case 1 when _profile.Cancels && !_isCalm && _random.Next(4) == 0:
-                    Ask(done => SagaProposal.Cancel("person", "because", null, done), null);
+                    Ask(done => SagaProposal.Cancel("person", "because", null, done), null, mayCommit: true);
                     break;
                 case 2:
                     Ask(
@@ -199,7 +218,7 @@ internal sealed class SagaRun
                     // Signals that steps wait for, and others whose names are used once, by which one can tell what
                     // became of a request.
                     var name = _random.Next(2) == 0 ? $"signal{_random.Next(3)}" : $"once{_signals++}";
-                    Ask(done => SagaProposal.Signal(name, default, null, done), name);
+                    Ask(done => SagaProposal.Signal(name, default, null, done), name, mayCommit: true);
                     break;
                 case 4:
                     Help();
@@ -219,9 +238,8 @@ internal sealed class SagaRun
                 Interfere();
         });
 
-    private void Ask(Func<Action<SagaVerdict>, SagaProposal> make, string? signal) =>
-        Someone()
-            .Propose(make, TimeSpan.FromMilliseconds(100), verdict =>
+    private void Ask(Func<Action<SagaVerdict>, SagaProposal> make, string? signal, bool mayCommit = false) =>
+        Request(mayCommit, make, TimeSpan.FromMilliseconds(100), verdict =>
             {
                 _interventions++;
                 if (signal is null || !signal.StartsWith("once", StringComparison.Ordinal))
