@@ -55,6 +55,17 @@ public sealed class SagaTests
         Progress.Exceeds(Some / 2, results.Sum(result => result.Commits), "commits");
     }
 
+    [Theory]
+    [InlineData(nameof(SagaFaults.CommitHidesFailover), 1)]
+    [InlineData(nameof(SagaFaults.AppendAnyway), 1)]
+    public void An_error_is_noticed_beside_transactions(string error, int seed)
+    {
+        using var made = DeliberateErrors.Make(typeof(SagaFaults), error);
+        SeedSearch.Notices(error, seed, Notices, MaxSeeds);
+
+        static bool Notices(int seed) => SagaRun.One(seed, Trace.None, usesTransactions: true).Violations.Count > 0;
+    }
+
     [Fact]
     public void A_seed_says_everything()
     {

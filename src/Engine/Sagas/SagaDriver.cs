@@ -68,7 +68,7 @@ internal sealed class SagaDriver
         {
             State = state,
             _isLoaded = true,
-            _failedOverAt = failedOverAt,
+            _failedOverAt = SagaFaults.CommitHidesFailover ? default : failedOverAt,
         };
         foreach (var step in state?.Steps ?? [])
         {

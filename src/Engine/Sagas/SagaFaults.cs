@@ -24,6 +24,8 @@ internal static class SagaFaults
         NewKeyPerAttempt = new(),
         // The log appends without its condition, so two activations can both append.
         AppendAnyway = new(),
+        // A transaction appends to a log as if it had not been failed over.
+        CommitHidesFailover = new(),
         // An operator's decision settles no step at its service.
         SettleNothing = new(),
         // Compensation skips steps that a person skipped.

@@ -59,6 +59,9 @@ internal sealed class SagaActivation(
     /// <summary>How often a request that waits checks that the saga still runs here.</summary>
     private static readonly TimeSpan PlaceRound = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long a busy activation ignores wakes after one has made it look at the log's end.</summary>
+    private static readonly TimeSpan BusyLookPause = TimeSpan.FromSeconds(10);
+
     private static readonly TimeSpan ShortestTimer = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan LongestTimer = TimeSpan.FromMinutes(5);
 
@@ -77,6 +80,7 @@ internal sealed class SagaActivation(
     private int _requests;
     private Failure? _unusable;
     private Timestamp _failedOverAt;
+    private DateTimeOffset _nextBusyLook;
 
     private string Id => field ??= SagaPlace.Parse(this.GetPrimaryKeyString()).Saga;
 
@@ -109,15 +113,29 @@ internal sealed class SagaActivation(
         ServeAsync(() => ObeyAsync(command, idempotency, timeout));
 
     /// <remarks>
-    /// The supervisor also wakes sagas that are in a slow call, or wait for their turn. These need not read: their next
-    /// append finds the rows of others, and so does the read at their turn.
+    /// The supervisor also wakes sagas that are in a slow call, or wait for their turn, in each of its rounds. These
+    /// only look at the log's end now and then, for the rows of a transaction whose own wake was lost.
     /// </remarks>
     public Task WakeAsync()
     {
         if (_driver.IsIdle)
+        {
             _driver.Reread();
+        }
+        else if (Now >= _nextBusyLook)
+        {
+            _nextBusyLook = Now + BusyLookPause;
+            LookBesideCallsAsync().Ignore();
+        }
+
         Drive();
         return Task.CompletedTask;
+    }
+
+    private async Task LookBesideCallsAsync()
+    {
+        await CatchUpAsync(LogTimeout);
+        Drive();
     }
 
     /// <summary>

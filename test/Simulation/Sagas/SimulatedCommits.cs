@@ -34,8 +34,17 @@ internal sealed class SimulatedCommits(World world, SagaProfile profile, Simulat
             else if (batches.Count == 0)
                 done(new SagaVerdict.Already(IsRepeated: true));
             else
-                Append(batches[0] with { Rows = [.. batches.SelectMany(batch => batch.Rows)] }, done);
+                Append(Join(state, batches), done);
         });
+
+    /// <summary>The rows look newer than a failover, so no activation could hold the saga after them.</summary>
+    private SagaEffect.Append Join(SagaState? before, IReadOnlyList<SagaEffect.Append> batches)
+    {
+        var first = SagaJson.Decode(batches[0].Rows[0].Span);
+        if (before?.UpdatedAt < log.FailedOverAt && first is not SagaEvent.FailedOver)
+            world.Fail($"the commit from row {batches[0].From} hides a forced failover");
+        return batches[0] with { Rows = [.. batches.SelectMany(batch => batch.Rows)], After = batches[^1].After };
+    }
 
     private void Append(SagaEffect.Append append, Action<SagaVerdict?> done) => log.Append(append, outcome =>
         {

@@ -119,13 +119,55 @@ public sealed class OrdersWithSagasTests
             db.Sagas.HistoryAsync(id, Token).CountAsync(row => row.Event == name, Token);
     }
 
-    private static Task<GrainDbCluster> StartAsync() =>
+    [Fact]
+    public async Task Without_the_wakes_of_commits_a_saga_begins_and_takes_a_signal_during_a_slow_call()
+    {
+        var lost = 0;
+        await using var cluster = await StartAsync(call =>
+        {
+            // The supervisor calls another method.
+            if (call.InterfaceMethod.DeclaringType?.Name != "ISagaGrain" || call.MethodName != "WaitAsync")
+                return call.Invoke();
+            Interlocked.Increment(ref lost);
+            throw new IOException("lost");
+        });
+        using var db = new GrainDbClient(ClusterFixture.OptionsFor(cluster));
+        const string Slow = """
+            {"steps":[{"name":"a","service":"shop","action":"hang","kind":"retriable","group":"both","timeout":"10m"},
+                      {"name":"b","service":"shop","action":"count","kind":"retriable","group":"both","waitFor":"go"},
+                      {"name":"c","service":"shop","action":"count","kind":"retriable","group":"both"}]}
+            """;
+        await db.Sagas.DefineAsync("slow", 1, Slow, Token);
+        var orders = db.Keyspace<int>("default");
+
+        await db.TransactAsync(
+            async txn =>
+            {
+                await txn.PutAsync(orders, "order", 0, null, Token);
+                await txn.StartSagaAsync("slow", "order", "order", Token);
+            },
+            null,
+            Token
+        );
+        await UntilAsync(async () => await CompletedAsync() == 1);
+        await db.TransactAsync(txn => txn.SignalSagaAsync("order", "go", Token), null, Token);
+
+        await UntilAsync(async () => await CompletedAsync() == 2);
+        Assert.Equal(2, (await orders.GetAsync("order", Token))?.Value);
+        Assert.InRange(Volatile.Read(ref lost), 2, int.MaxValue);
+
+        ValueTask<int> CompletedAsync() =>
+            db.Sagas.HistoryAsync("order", Token).CountAsync(row => row.Event == "stepCompleted", Token);
+    }
+
+    private static Task<GrainDbCluster> StartAsync(IncomingGrainCallFilterDelegate? filter = null) =>
         GrainDbCluster.StartAsync(
             new()
             {
                 Patience = Hanging.Limit,
                 ConfigureNode = silo =>
-                    silo.AddSagaStep<Count>("shop", "count")
+                    silo.AddIncomingGrainCallFilter(filter ?? (call => call.Invoke()))
+                        .AddSagaStep<Count>("shop", "count")
                         .AddSagaStep<Spawn>("shop", "spawn")
                         .AddSagaStep<Fail>("shop", "fail")
                         .AddSagaStep<Hang>("shop", "hang"),

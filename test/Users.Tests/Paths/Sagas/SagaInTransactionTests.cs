@@ -95,6 +95,40 @@ public abstract class SagaInTransactionTests(GrainDbClient db, GrainDbClient oth
     }
 
     [Fact]
+    public async Task Of_transactions_that_start_one_id_with_different_inputs_only_one_stores_its_order()
+    {
+        var placed = await Task.WhenAll(Enumerable.Range(0, 6).Select(TryPlaceAsync));
+
+        var winner = Assert.Single(placed.OfType<string>());
+        var stored = await _orders.ScanAsync(KeyRange.Prefix(_id)).ToListAsync(Token);
+        Assert.Equal(winner, Assert.Single(stored).Value);
+        Assert.Equal(winner, (await db.Sagas.GetAsync(_id, Token)).Input?.GetString());
+        Assert.Equal(["started"], await EventsAsync());
+
+        async Task<string?> TryPlaceAsync(int customer)
+        {
+            var order = $"{_id}/{customer}";
+            try
+            {
+                await db.TransactAsync(
+                    async txn =>
+                    {
+                        await txn.PutAsync(_orders, order, order, null, Token);
+                        await txn.StartSagaAsync(Parcel, _id, order, Token);
+                    },
+                    null,
+                    Token
+                );
+                return order;
+            }
+            catch (GrainDbException taken) when (taken.Code == "idempotency_mismatch")
+            {
+                return null;
+            }
+        }
+    }
+
+    [Fact]
     public async Task Many_sagas_are_started_and_signalled_in_the_order_of_calls_that_nobody_awaits()
     {
         string[] ids = [.. Enumerable.Range(0, 40).Select(n => $"{_id}-{n}")];
