@@ -6,7 +6,8 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Shop.Tests;
 
-// docs/testing.md shows what follows, up to the end of the class.
+// docs/testing.md shows this class.
+[OnlyInCi]
 public sealed class OrderTests
 {
     private const string Order = """
