@@ -116,6 +116,7 @@ public static class Verbs
                 SagaActionVerb.Pause(),
                 SagaActionVerb.Resume(),
                 SagaActionVerb.Close(),
+                SagaActionVerb.Move(),
                 SagaActionVerb.Retry(),
                 SagaActionVerb.Skip(),
                 SagaActionVerb.MarkUndone(),

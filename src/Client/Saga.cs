@@ -62,7 +62,7 @@ public sealed record Saga(
 /// <param name="Name">Its name in the definition.</param>
 /// <param name="Status">
 /// <c>notStarted</c>, <c>scheduled</c>, <c>completed</c>, <c>rejected</c>, <c>skipped</c>, <c>undoing</c> or
-/// <c>undone</c>.
+/// <c>undone</c>; <c>leftOut</c> if its condition was false; <c>failed</c> if it is optional and has used its attempts.
 /// </param>
 /// <param name="FailedAttempts">The failed attempts in the present direction, forward or undoing.</param>
 /// <param name="Reason">Why its last attempt failed, or why a person settled it; otherwise null.</param>

@@ -23,7 +23,7 @@ public sealed class SagaClient
 
     /// <summary>
     /// Stores a version of a definition. Storing the same again changes nothing, so a program can do that at every
-    /// start.
+    /// start. From now on this client starts sagas with the highest version that it has defined under this name.
     /// </summary>
     /// <param name="definition">Its name.</param>
     /// <param name="version">Its version, from 1.</param>
@@ -38,6 +38,19 @@ public sealed class SagaClient
     {
         ArgumentException.ThrowIfNullOrEmpty(definition);
         await _backend.DefineAsync(definition, version, Encoding.UTF8.GetBytes(json), cancellationToken);
+        _backend.Versions.NoteDefined(definition, version);
+    }
+
+    /// <summary>
+    /// Names the version with which this client starts the sagas of a definition from now on, whatever it defines. A
+    /// program that only starts sagas calls it once, so that a later version does not get inputs of an earlier form.
+    /// </summary>
+    /// <param name="definition">Name of the definition.</param>
+    /// <param name="version">The version, from 1. If it is not stored, a start fails.</param>
+    public void UseVersion(string definition, int version)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(version, 1);
+        _backend.Versions.Use(Require(definition), version);
     }
 
     /// <summary>
@@ -45,7 +58,10 @@ public sealed class SagaClient
     /// that after a crash.
     /// </summary>
     /// <typeparam name="T">Type of the input.</typeparam>
-    /// <param name="definition">Name of its definition. It gets the newest version.</param>
+    /// <param name="definition">
+    /// Name of its definition. It gets the version of <see cref="UseVersion"/>, or else the highest one that this
+    /// client has defined, or else the newest.
+    /// </param>
     /// <param name="id">
     /// Its id: 1 to 128 letters, digits and <c>. _ -</c>. <c>us:NAME</c> is at home in region <c>us</c>.
     /// </param>
@@ -161,6 +177,27 @@ public sealed class SagaClient
     /// <param name="cancellationToken">Ends the call.</param>
     public Task<Saga> CancelAsync(string id, CancellationToken cancellationToken = default) =>
         ActAsync(id, new("cancel"), cancellationToken);
+
+    /// <summary>Lets the saga undo all its steps. Its history keeps the reason, and its compensations get it.</summary>
+    public Task<Saga> CancelAsync(string id, string reason, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(reason);
+        return ActAsync(id, new("cancel", Reason: reason), cancellationToken);
+    }
+
+    /// <summary>
+    /// Lets the saga continue with a later version of its definition. That version must begin with the steps that the
+    /// saga has begun, unchanged. Otherwise the move is refused with <c>saga_state_conflict</c>.
+    /// </summary>
+    /// <param name="id">The saga's id.</param>
+    /// <param name="version">The later version. If the saga has it already, nothing changes.</param>
+    /// <param name="reason">Why. The history keeps it.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public Task<Saga> MoveAsync(string id, int version, string reason, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(reason);
+        return ActAsync(id, new(SagaAction.Move, Reason: reason) { Version = version }, cancellationToken);
+    }
 
     /// <summary>Lets the saga begin no new calls. Those under way continue.</summary>
     public Task<Saga> PauseAsync(string id, CancellationToken cancellationToken = default) =>

@@ -27,17 +27,20 @@ public sealed class SagaTests
         Progress.Exceeds(Some / 8, results.Sum(result => result.Undos), "steps undone");
         Progress.Exceeds(Some, results.Sum(result => result.Interventions), "interventions");
         Progress.Exceeds(Some / 2, results.Sum(result => result.Waits), "calls that waited for their turns");
+        Progress.Exceeds(Some / 10, results.Sum(result => result.Moves), "moves to a later version");
     }
 
     [Theory]
     [InlineData(nameof(SagaFaults.CallBeforeDurable), 1)]
     [InlineData(nameof(SagaFaults.SkipUndoOfUnknown), 5)]
-    [InlineData(nameof(SagaFaults.GuessAppended), 1)]
+    [InlineData(nameof(SagaFaults.GuessAppended), 7)]
     [InlineData(nameof(SagaFaults.ForgetSent), 18)]
     [InlineData(nameof(SagaFaults.NewKeyPerAttempt), 2)]
-    [InlineData(nameof(SagaFaults.AppendAnyway), 8)]
+    [InlineData(nameof(SagaFaults.AppendAnyway), 3)]
     [InlineData(nameof(SagaFaults.SettleNothing), 144)]
-    [InlineData(nameof(SagaFaults.ForgetSkipped), 53)]
+    [InlineData(nameof(SagaFaults.TimerFromStart), 13)]
+    [InlineData(nameof(SagaFaults.MoveAnyway), 8)]
+    [InlineData(nameof(SagaFaults.ForgetSkipped), 431)]
     [InlineData(nameof(SagaFaults.CallOutOfTurn), 5)]
     [InlineData(nameof(SagaFaults.KeepUnusedPermit), 2)]
     public void An_error_is_noticed(string error, int seed)
@@ -56,8 +59,8 @@ public sealed class SagaTests
     }
 
     [Theory]
-    [InlineData(nameof(SagaFaults.CommitHidesFailover), 1)]
-    [InlineData(nameof(SagaFaults.AppendAnyway), 1)]
+    [InlineData(nameof(SagaFaults.CommitHidesFailover), 26)]
+    [InlineData(nameof(SagaFaults.AppendAnyway), 2)]
     public void An_error_is_noticed_beside_transactions(string error, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(SagaFaults), error);

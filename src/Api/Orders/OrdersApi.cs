@@ -18,7 +18,7 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
 {
     public const string Definition = "process_order";
 
-    /// <summary>The version of the definition for new orders.</summary>
+    /// <summary>The version that every node has. A node prefers the later one that comes with it.</summary>
     public const int Version = 1;
 
     /// <summary>The step whose output has the order's total price.</summary>
@@ -64,7 +64,7 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
             JsonSerializer.SerializeToUtf8Bytes(input, OrderJson.Default.OrderInput)
         )
         {
-            IsSameOnAnyVersion = true,
+            PrefersLaterBuiltIn = true,
         };
         var answer = await sagas.StartAsync(start, timeout, context.RequestAborted);
         if (answer.Failure is { Code: ErrorCode.IdempotencyMismatch } taken)

@@ -25,11 +25,16 @@ internal sealed class SagaActionsApi(ISagaStore sagas, ApiOptions options)
                 throw BadInput.Request("\"reason\" is missing. Say why you do this; the saga's history keeps it.");
             if (body.Output is not null && kind != SagaCommandKind.Skip)
                 throw BadInput.Request("\"output\" is only valid when you skip a step.");
+            if (body.Version is not null && kind != SagaCommandKind.Move)
+                throw BadInput.Request("\"version\" is only valid when you move a saga.");
             var target = ofStep ? SagaRequest.Route(context, SagaRequest.StepParameter) : null;
             var output = body.Output is { } given ? Encoding.UTF8.GetBytes(given.GetRawText()) : default;
             return await ActAsync(
                 context,
-                new SagaCommand(kind, target, ActorOf(context, body), body.Reason ?? "", output),
+                new SagaCommand(kind, target, ActorOf(context, body), body.Reason ?? "", output)
+                {
+                    Version = body.Version ?? 0,
+                },
                 bytes
             );
         };

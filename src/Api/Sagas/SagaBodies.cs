@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using GrainDb.Api.Requests;
 
 namespace GrainDb.Api.Sagas;
@@ -24,7 +25,7 @@ internal sealed record SagaStartBody
     [Required]
     public string? Definition { get; init; }
 
-    [Description("Version of the definition; the newest by default. The saga keeps it to its end.")]
+    [Description("Version of the definition; the newest by default. A repeated start finds the saga on any version.")]
     public int? Version { get; init; }
 
     [Description("Any JSON of at most 64 KiB; null by default.")]
@@ -42,6 +43,19 @@ internal sealed record SagaActionBody
 
     [Description("For skip: the output of the step, any JSON of at most 64 KiB.")]
     public JsonElement? Output { get; init; }
+
+    [Description("For move: the later version of the definition.")]
+    public int? Version { get; init; }
+}
+
+/// <summary>A SagaActionBody that moves a saga.</summary>
+internal sealed record SagaMoveBody(
+    [property: Description("The later version of the definition.")] int Version,
+    [property: Description("Why you do this, at most 1000 characters.")] string Reason
+)
+{
+    [Description("Who does this; replaces the header GrainDb-Actor.")]
+    public string? Actor { get; init; }
 }
 
 /// <summary>A SagaActionBody that needs its reason.</summary>
@@ -87,7 +101,7 @@ internal sealed record SagaStepBody
     [Required]
     public string? Action { get; init; }
 
-    [Description("The action that undoes the step. Compensatable steps need one.")]
+    [Description("The action that undoes the step. Compensatable steps need one, unless needsUndo is false.")]
     public string? Compensation { get; init; }
 
     [Description("compensatable (default), pivot or retriable.")]
@@ -107,11 +121,48 @@ internal sealed record SagaStepBody
     public string? WaitFor { get; init; }
 
     [Description(
+        "The step begins this long after the saga has reached it, like 1m or 7d, "
+            + "or at the signal of waitFor if that comes first."
+    )]
+    public string? After { get; init; }
+
+    [Description("The step is left out unless this holds.")]
+    public SagaConditionBody? If { get; init; }
+
+    [Description("false for a step before the pivot that needs no compensation, such as a check.")]
+    public bool? NeedsUndo { get; init; }
+
+    [Description(
+        "true if the saga goes on after the step was rejected or has used its attempts. "
+            + "Only for a retriable step, or with needsUndo false."
+    )]
+    public bool? Optional { get; init; }
+
+    [Description(
         "Template of the service's input: any JSON. Strings like $.id, $.input.x[0].y, "
             + "$.steps.name.x or $.signals.name.x are replaced by values of the saga. "
+            + "If a path finds nothing, the saga is stuck, unless the path ends with ? and so gives null. "
             + "Other syntax of JSONPath is refused. By default the saga's input."
     )]
     public JsonElement? Input { get; init; }
+}
+
+/// <summary>A condition: a path, and exactly one test of its value.</summary>
+internal sealed record SagaConditionBody
+{
+    [Description("A path as in input, like $.input.delivery.")]
+    [Required]
+    public string? Path { get; init; }
+
+    [Description("The value must be this JSON.")]
+    [JsonPropertyName("equals")]
+    public JsonElement? Is { get; init; }
+
+    [Description("The value must not be this JSON.")]
+    public JsonElement? NotEquals { get; init; }
+
+    [Description("Whether the path must find something, which can be null, or nothing.")]
+    public bool? Exists { get; init; }
 }
 
 /// <summary>How a saga retries a step: with exponential pauses and full jitter.</summary>
@@ -126,7 +177,7 @@ internal sealed record SagaRetryBody
     [Description("Largest limit of a pause; 30s by default.")]
     public string? LongestPause { get; init; }
 
-    [Description("Attempts of the step before the saga compensates or, after the pivot, is stuck; 8 by default.")]
+    [Description("Attempts of the step before the saga compensates or, after the pivot, is stuck; 250 by default.")]
     public int? ForwardAttempts { get; init; }
 
     [Description("Attempts of its compensation before the saga is stuck; 20 by default.")]

@@ -118,7 +118,7 @@ internal sealed record SagaStepDocument(
     [property: Description("compensatable, pivot or retriable.")]
     [property: ClosedSet(SagaWords.StepKinds)]
         string Kind,
-    [property: Description("notStarted, scheduled, completed, rejected, skipped, undoing or undone.")]
+    [property: Description("notStarted, scheduled, completed, rejected, skipped, undoing, undone, leftOut or failed.")]
     [property: ClosedSet(SagaWords.StepStatuses)]
         string Status,
     string Service,
@@ -136,6 +136,10 @@ internal sealed record SagaStepDocument(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Output
 )
 {
+    [Description("When its timer ends, while the saga waits for that.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? BeginsAt { get; init; }
+
     internal static SagaStepDocument Of(SagaStepView step) =>
         new(
             step.Name,
@@ -148,7 +152,10 @@ internal sealed record SagaStepDocument(
             step.Reason,
             Parse(step.Input),
             Parse(step.Output)
-        );
+        )
+        {
+            BeginsAt = step.BeginsAt is { } beginsAt ? Rfc3339.Format(beginsAt) : null,
+        };
 
     internal static JsonElement? Parse(ReadOnlyMemory<byte> json) => json.IsEmpty ? null : JsonElement.Parse(json.Span);
 }
@@ -166,8 +173,9 @@ internal sealed record SagaHistoryDocument(
 internal sealed record SagaEventDocument(
     [property: Description("0, 1, ….")] int Sequence,
     [property: Description(
-        "started, stepScheduled, attemptFailed, stepCompleted, stepRejected, undoScheduled, undoCompleted, "
-            + "pivotPassed, signalReceived, cancelRequested, deadlinePassed, stuck, failedOver, operator or ended."
+        "started, stepScheduled, attemptFailed, stepCompleted, stepRejected, stepLeftOut, undoScheduled, "
+            + "undoCompleted, pivotPassed, signalReceived, cancelRequested, deadlinePassed, stuck, failedOver, "
+            + "operator, moved or ended."
     )]
     [property: ClosedSet(SagaWords.Events)]
         string Event,
@@ -181,7 +189,7 @@ internal sealed record SagaEventDocument(
     [Description("Of started: the name of its definition.")]
     public string? Definition { get; init; }
 
-    [Description("Of started: the version of its definition.")]
+    [Description("Of started and moved: the version of its definition.")]
     public int? Version { get; init; }
 
     [Description("Of started: the trace of the request.")]
@@ -199,8 +207,11 @@ internal sealed record SagaEventDocument(
     [Description("Of stepCompleted, undoCompleted and operator.")]
     public JsonElement? Output { get; init; }
 
-    [Description("Of attemptFailed, stepRejected, cancelRequested, stuck and operator.")]
+    [Description("Of attemptFailed, stepRejected, cancelRequested, stuck, operator and moved.")]
     public string? Reason { get; init; }
+
+    [Description("Of stepRejected: the JSON with which the service rejected the step.")]
+    public JsonElement? Details { get; init; }
 
     [Description("Of attemptFailed: its number.")]
     public int? Attempt { get; init; }
@@ -223,7 +234,7 @@ internal sealed record SagaEventDocument(
     [Description("Of signalReceived: its body.")]
     public JsonElement? Payload { get; init; }
 
-    [Description("Of cancelRequested and operator: who did it.")]
+    [Description("Of cancelRequested, operator and moved: who did it.")]
     public string? Actor { get; init; }
 
     [Description("Of operator: what was done.")]
@@ -242,7 +253,12 @@ internal sealed record SagaDefinitionDocument(
     int Version,
     [property: Description("SHA-256 in hex. Definitions with the same hash do the same.")] string Hash,
     IReadOnlyList<SagaStepBody> Steps,
-    string? Deadline
+    string? Deadline,
+    [property: Description(
+        "2; absent if a release up to 0.7.0 was in the cluster when it was stored. "
+            + "Then a path that finds nothing gives null, and a compensation gets no cause."
+    )]
+        int? Format
 );
 
 /// <summary>A page of definitions, by name and version.</summary>

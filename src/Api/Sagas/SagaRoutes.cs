@@ -239,6 +239,17 @@ internal static class SagaRoutes
             "Ends the saga in its current state, after you have completed or undone the rest yourself. "
                 + "First its services record open steps as undone."
         );
+        routes.MapAction(
+            operations,
+            actions,
+            "move",
+            SagaCommandKind.Move,
+            needsReason: true,
+            "moveSaga",
+            "Move a saga to a later version",
+            "The saga continues with a later version of its definition. "
+                + "That version must begin with the steps that the saga has begun, unchanged."
+        );
         routes
             .Map("POST", $"{One}/signals/{{name}}", operations.Endpoint("saga_signal", actions.SignalAsync))
             .Described()
@@ -309,8 +320,15 @@ internal static class SagaRoutes
             .Needs(kind == SagaCommandKind.Cancel ? Permission.Writer : Permission.Operator)
             .WithSummary(summary)
             .WithDescription(description)
-            .WithJsonBody(needsReason ? typeof(SagaReasonBody) : typeof(SagaActionBody), required: needsReason)
-            .Acted();
+            .WithJsonBody(BodyOf(kind, needsReason), required: needsReason)
+            .Acted(kind == SagaCommandKind.Move ? [ErrorCode.SagaDefinitionNotFound] : []);
+
+    private static Type BodyOf(SagaCommandKind kind, bool needsReason)
+    {
+        if (kind == SagaCommandKind.Move)
+            return typeof(SagaMoveBody);
+        return needsReason ? typeof(SagaReasonBody) : typeof(SagaActionBody);
+    }
 
     private static void MapStepAction(
         this IEndpointRouteBuilder routes,
@@ -365,7 +383,7 @@ internal static class SagaRoutes
             .WithQuery(SagaRequest.CursorParameter, "The cursor of the previous page.")
             .WithQuery(SagaRequest.LimitParameter, "Most items, 1 to 1000; 100 by default.", ParameterType.Integer);
 
-    private static IEndpointConventionBuilder Acted(this IEndpointConventionBuilder builder) =>
+    private static IEndpointConventionBuilder Acted(this IEndpointConventionBuilder builder, params ErrorCode[] more) =>
         builder
             .WithHeader(SagaRequest.ActorHeader, "Who does this. The saga's history keeps it.")
             .WithAnswer(
@@ -374,5 +392,11 @@ internal static class SagaRoutes
                 typeof(SagaDocument)
             )
             .WithIdempotency()
-            .WithErrors([.. Writes, ErrorCode.SagaNotFound, ErrorCode.SagaPastPivot, ErrorCode.SagaStateConflict]);
+            .WithErrors([
+                .. Writes,
+                ErrorCode.SagaNotFound,
+                ErrorCode.SagaPastPivot,
+                ErrorCode.SagaStateConflict,
+                .. more,
+            ]);
 }

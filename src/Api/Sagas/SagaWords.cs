@@ -6,9 +6,9 @@ internal static class SagaWords
     public const string Statuses =
         "pending running waiting compensating stuckForward stuckBackward completed compensated closedManually";
     public const string StepKinds = "compensatable pivot retriable";
-    public const string StepStatuses = "notStarted scheduled completed rejected skipped undoing undone";
+    public const string StepStatuses = "notStarted scheduled completed rejected skipped undoing undone leftOut failed";
     public const string Actions = "pause resume retry skip markUndone compensate close";
     public const string Events =
-        "started stepScheduled attemptFailed stepCompleted stepRejected undoScheduled undoCompleted pivotPassed "
-        + "signalReceived cancelRequested deadlinePassed stuck operator failedOver ended";
+        "started stepScheduled attemptFailed stepCompleted stepRejected stepLeftOut undoScheduled undoCompleted "
+        + "pivotPassed signalReceived cancelRequested deadlinePassed stuck operator moved failedOver ended";
 }

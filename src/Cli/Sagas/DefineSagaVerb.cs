@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Remote;
 
@@ -28,9 +27,7 @@ internal sealed class DefineSagaVerb : SagaVerb
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var (name, digits) = (context.Get(_name), context.Get(_version));
-        if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var version) || version < 1)
-            throw new VerbException($"The version is '{digits}'; it must be a whole number from 1.");
+        var (name, version) = (context.Get(_name), ToVersion(context.Get(_version)));
         var json = await ReadDocumentAsync(context, context.Get(_file), cancellationToken);
         var stored = await context.Connection.ReadAsync(SagaCalls.Define(name, version, json), cancellationToken);
         context.Output.Result(stored, $"Definition {name} version {version} is stored.");

@@ -9,6 +9,7 @@ internal sealed class SagaActionVerb : SagaVerb
 {
     private readonly Argument<string> _id = IdArgument();
     private readonly Argument<string> _step = new("STEP") { Description = "The step's name." };
+    private readonly Argument<string> _version = new("VERSION") { Description = "The later version." };
     private readonly Option<string> _reason = OptionTypes.Text("--reason", "TEXT", "Why. The saga's history keeps it.");
     private readonly Option<string> _output = OptionTypes.Text(
         "--output",
@@ -36,6 +37,18 @@ internal sealed class SagaActionVerb : SagaVerb
     public static SagaActionVerb Close() =>
         new("close", "End a saga as it is.", " --reason 'settled by phone'", needsReason: true);
 
+    public static SagaActionVerb Move()
+    {
+        var verb = new SagaActionVerb(
+            "move",
+            "Let a saga continue with a later version of its definition.",
+            " 2 --reason 'the path was misspelled'",
+            needsReason: true
+        );
+        verb.Add(verb._version);
+        return verb;
+    }
+
     public static SagaActionVerb Retry() =>
         OfStep("retry", "Try a step or its compensation again, with all its attempts.", "the bank is back");
 
@@ -53,6 +66,12 @@ internal sealed class SagaActionVerb : SagaVerb
         var (id, reason) = (context.Get(_id), context.Get(_reason));
         if (_reason.Required && string.IsNullOrWhiteSpace(reason))
             throw new VerbException("--reason is empty. Say why you do this; the saga's history keeps it.");
+        if (Arguments.Contains(_version))
+        {
+            var move = SagaCalls.Move(id, ToVersion(context.Get(_version)), reason!);
+            return ChangeAsync(context, move, cancellationToken);
+        }
+
         var output = Options.Contains(_output) ? ToDocument(context.Get(_output), _output.Name) : [];
         return ChangeAsync(
             context,

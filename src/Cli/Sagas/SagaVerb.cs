@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cli.Running;
@@ -15,6 +16,11 @@ internal abstract class SagaVerb(string name, string description) : Verb(name, d
     private const int MaxFileBytes = 4 * SagaLimits.MaxDocumentBytes;
 
     protected static Argument<string> IdArgument() => new("ID") { Description = "The saga's id." };
+
+    protected static int ToVersion(string digits) =>
+        int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var version) && version >= 1
+            ? version
+            : throw new VerbException($"The version is '{digits}'; it must be a whole number from 1.");
 
     /// <summary>Reads a JSON document from a file or standard input.</summary>
     /// <returns>No bytes if no file is named, and standard input is empty.</returns>

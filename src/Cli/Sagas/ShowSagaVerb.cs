@@ -92,6 +92,7 @@ internal sealed class ShowSagaVerb : SagaVerb
             "signalReceived" => row.Json.Text("name"),
             "cancelRequested" => $"by {row.Json.Text("actor")}",
             "operator" => $"{row.Json.Text("action")} by {row.Json.Text("actor")}",
+            "moved" => $"to version {row.Json.Text("version")} by {row.Json.Text("actor")}",
             "ended" => row.Json.Text("status"),
             _ => "",
         };

@@ -8,10 +8,7 @@ namespace GrainDb.Cli.Sagas;
 
 internal sealed class StartSagaVerb : SagaVerb
 {
-    private readonly Argument<string> _name = new("NAME")
-    {
-        Description = "The definition. The saga gets its newest version.",
-    };
+    private readonly Argument<string> _name = new("NAME") { Description = "The definition." };
     private readonly Argument<string?> _file = new("FILE")
     {
         Description = "The input as JSON. Default: standard input, or null if that is empty or a terminal.",
@@ -21,6 +18,10 @@ internal sealed class StartSagaVerb : SagaVerb
         "--id",
         "ID",
         "The saga's id. The same start again is the same saga."
+    );
+    private readonly Option<int?> _version = OptionTypes.Count(
+        "--definition-version",
+        "The version of the definition. Default: the newest."
     );
     private readonly Option<bool> _wait = OptionTypes.Flag("--wait", "Wait for its end. Ctrl+C ends only the waiting.");
 
@@ -38,6 +39,7 @@ internal sealed class StartSagaVerb : SagaVerb
         Add(_name);
         Add(_file);
         Add(_id);
+        Add(_version);
         Add(_wait);
     }
 
@@ -48,7 +50,7 @@ internal sealed class StartSagaVerb : SagaVerb
             file is null && context.Shell.IsInputTerminal
                 ? []
                 : await ReadDocumentAsync(context, file, cancellationToken);
-        var start = SagaCalls.Start(context.Get(_name), id, input);
+        var start = SagaCalls.Start(context.Get(_name), context.Get(_version), id, input);
         if (!context.Get(_wait))
             return await ChangeAsync(context, start, cancellationToken);
         var saga = await context.Connection.ReadAsync(start, cancellationToken);

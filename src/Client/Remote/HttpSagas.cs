@@ -7,11 +7,24 @@ namespace GrainDb.Client.Remote;
 /// <summary>Sends the <see cref="SagaCalls"/>, and reads their answers.</summary>
 internal sealed class HttpSagas(Transport transport) : ISagaBackend
 {
+    public SagaVersions Versions { get; } = new();
+
     public async Task DefineAsync(string definition, int version, byte[] json, CancellationToken cancellationToken) =>
         (await transport.SendAsync(SagaCalls.Define(definition, version, json), cancellationToken)).Require();
 
-    public Task<Saga> StartAsync(string definition, string id, byte[] input, CancellationToken cancellationToken) =>
-        SendAsync(SagaCalls.Start(definition, id, input), cancellationToken);
+    public async Task<Saga> StartAsync(string definition, string id, byte[] input, CancellationToken cancellationToken)
+    {
+        var version = Versions.Find(definition);
+        try
+        {
+            return await SendAsync(SagaCalls.Start(definition, version, id, input), cancellationToken);
+        }
+        catch (GrainDbException taken) when (version is not null && taken.Code == "idempotency_mismatch")
+        {
+            // A node of 0.7.0 refuses a repeated start that names another version than the saga has.
+            return await SendAsync(SagaCalls.Start(definition, version: null, id, input), cancellationToken);
+        }
+    }
 
     public Task<Saga> GetAsync(string id, CancellationToken cancellationToken) =>
         SendAsync(SagaCalls.Get(id), cancellationToken);
@@ -32,6 +45,7 @@ internal sealed class HttpSagas(Transport transport) : ISagaBackend
     {
         var call = action switch
         {
+            { Name: SagaAction.Move } => SagaCalls.Move(id, action.Version, action.Reason!),
             { Target: null } => SagaCalls.Act(id, action.Name, action.Reason),
             { Name: SagaAction.Signal } => SagaCalls.Signal(id, action.Target, action.Json),
             _ => SagaCalls.ActOnStep(id, action.Target, action.Name, action.Reason!, action.Json),

@@ -20,11 +20,12 @@ internal static class SagaCalls
             )
             .Named("saga.define");
 
-    public static Call Start(string definition, string id, ReadOnlyMemory<byte> input)
+    public static Call Start(string definition, int? version, string id, ReadOnlyMemory<byte> input)
     {
         ArgumentException.ThrowIfNullOrEmpty(definition);
         ArgumentException.ThrowIfNullOrEmpty(id);
-        return Post("/v1/sagas", Body([("id", id), ("definition", definition)], "input", input)).Named("saga.start");
+        var body = Body([("id", id), ("definition", definition)], "input", input, version);
+        return Post("/v1/sagas", body).Named("saga.start");
     }
 
     public static Call Get(string id) => Call.Harmless(HttpMethod.Get, PathOf(id)).Named("saga.get");
@@ -67,6 +68,9 @@ internal static class SagaCalls
         Post($"{PathOf(id)}/{action}", reason is null ? default : Body([("reason", reason)], "output", default))
             .Named($"saga.{action}");
 
+    public static Call Move(string id, int version, string reason) =>
+        Post($"{PathOf(id)}/move", Body([("reason", reason)], "output", default, version)).Named("saga.move");
+
     /// <summary>A command on a step. <paramref name="action"/> is the last part of its route.</summary>
     public static Call ActOnStep(string id, string step, string action, string reason, ReadOnlyMemory<byte> output)
     {
@@ -100,11 +104,12 @@ internal static class SagaCalls
             : UrlPath.Segment(name);
     }
 
-    /// <summary>An object of texts, and of a document unless that is empty.</summary>
+    /// <summary>An object of texts, of a document unless that is empty, and of a version unless that is null.</summary>
     private static ReadOnlyMemory<byte> Body(
         ReadOnlySpan<(string Name, string Value)> texts,
         string documentName,
-        ReadOnlyMemory<byte> document
+        ReadOnlyMemory<byte> document,
+        int? version = null
     )
     {
         var body = new ArrayBufferWriter<byte>();
@@ -113,6 +118,8 @@ internal static class SagaCalls
             json.WriteStartObject();
             foreach (var (name, value) in texts)
                 json.WriteString(name, value);
+            if (version is { } number)
+                json.WriteNumber("version", number);
             if (!document.IsEmpty)
             {
                 json.WritePropertyName(documentName);

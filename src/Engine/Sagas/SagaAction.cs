@@ -41,7 +41,7 @@ internal enum SagaCallStatus
 
 /// <summary>The answer of a service.</summary>
 /// <param name="Status">The result.</param>
-/// <param name="Output">The service's output; undefined if there is none.</param>
+/// <param name="Output">The service's output, or the JSON of its rejection; undefined if there is none.</param>
 /// <param name="Reason">Why the call did not complete; otherwise empty.</param>
 internal sealed record SagaCallResult(SagaCallStatus Status, System.Text.Json.JsonElement Output, string Reason)
 {

@@ -34,6 +34,15 @@ internal sealed record SagaCall(
     /// <inheritdoc cref="SagaState.SendsOutputs"/>
     public bool SendsOutput { get; init; }
 
+    /// <summary>For an undo, why the saga has turned back. Null for an action, and in the first format.</summary>
+    public SagaCause? Cause { get; init; }
+
+    /// <summary>
+    /// Whether the saga keeps the JSON of a rejection. Only then may a record of the call have it, because a node of
+    /// 0.7.0 could not read that record.
+    /// </summary>
+    public bool KeepsDetails { get; init; }
+
     /// <summary>What an external service recognizes all attempts by.</summary>
     public string IdempotencyKey =>
         $"{Saga}/{(SagaFaults.NewKeyPerAttempt ? $"{Step}#{Attempt}" : Step)}/{(IsUndo ? "undo" : "do")}";
@@ -53,6 +62,8 @@ internal sealed record SagaCall(
             Undoes = isUndo ? step.Step.Action : null,
             Output = isUndo ? step.Output : default,
             SendsOutput = saga.SendsOutputs,
+            Cause = isUndo && saga.Definition.HasCauses ? saga.Cause : null,
+            KeepsDetails = saga.Definition.HasCauses,
         };
 
     /// <summary>

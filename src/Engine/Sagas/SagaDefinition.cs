@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Sagas;
 
 /// <summary>
 /// A business process as data: steps, each with a compensation. It never changes under its name and version, and a saga
-/// stays on the version with which it began. Source: Garcia-Molina and Salem, "Sagas" (1987). The kinds of steps are
+/// keeps its version unless a person moves it. Source: Garcia-Molina and Salem, "Sagas" (1987). The kinds of steps are
 /// those of Zhang et al., "Ensuring Relaxed Atomicity for Flexible Transactions" (1994).
 /// </summary>
 /// <param name="Name">Name of the process.</param>
@@ -16,9 +16,26 @@ namespace GrainDb.Engine.Sagas;
 /// </param>
 internal sealed record SagaDefinition(string Name, int Version, IReadOnlyList<SagaStep> Steps, TimeSpan? Deadline)
 {
+    /// <summary>The format of definitions that releases up to 0.7.0 can run.</summary>
+    public const int FirstFormat = 1;
+
+    /// <summary>The format of new definitions, once all nodes know it.</summary>
+    public const int CurrentFormat = 2;
+
     private static readonly SearchValues<char> NameCharacters = SearchValues.Create(
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
     );
+
+    /// <summary>The rules by which its sagas run. They are stored with it, so that no upgrade changes them.</summary>
+    public int Format { get; init; } = FirstFormat;
+
+    /// <summary>
+    /// Whether a path that finds nothing stops the saga, unless it ends with <c>?</c>. Otherwise it gives null.
+    /// </summary>
+    public bool IsStrict => Format > FirstFormat;
+
+    /// <summary>Whether its sagas keep the JSON of a rejection, and undos get a <see cref="SagaCause"/>.</summary>
+    public bool HasCauses => Format > FirstFormat;
 
     /// <summary>The index of the pivot; -1 if there is none.</summary>
     public int Pivot { get; } =
@@ -83,7 +100,9 @@ internal sealed record SagaDefinition(string Name, int Version, IReadOnlyList<Sa
     public IReadOnlyList<string> FindUnsupportedPaths() =>
         [
             .. Steps.SelectMany(step =>
-                SagaTemplate.FindUnsupported(step.Input).Select(problem => $"step '{step.Name}': input: {problem}")
+                SagaTemplate
+                    .FindUnsupported(step.Input, IsStrict)
+                    .Select(problem => $"step '{step.Name}': input: {problem}")
             ),
         ];
 
@@ -120,10 +139,11 @@ internal sealed record SagaDefinition(string Name, int Version, IReadOnlyList<Sa
                 $"{where}: timeout is {step.Timeout}; it must be {SagaLimits.MinTimeout} to {SagaLimits.MaxTimeout}"
             );
         CheckRetry(step.Retry, where, problems);
-        if (step.Kind == SagaStepKind.Compensatable && step.Compensation is null)
-            problems.Add($"{where} has no compensation; name one, or change its kind");
-        if (step.Kind == SagaStepKind.Retriable && step.Compensation is not null)
-            problems.Add($"{where} is retriable, so its compensation would never be used; remove it");
+        if (step.After is { } after && (after <= TimeSpan.Zero || after > SagaLimits.MaxDeadline))
+            problems.Add($"{where}: after is {after}; it must be positive and at most {SagaLimits.MaxDeadline}");
+        if (step is { WaitFor: null, Condition: null, Kind: not SagaStepKind.Retriable } && step.After >= Deadline)
+            problems.Add($"{where}: after is {step.After}, so the deadline would undo every saga before this step");
+        CheckUndo(step, where, problems);
         if (index > 0 && step.Kind < Steps[index - 1].Kind)
             problems.Add(
                 $"{where} is {SagaJson.NameOf(step.Kind)} but follows a {SagaJson.NameOf(Steps[index - 1].Kind)} one: "
@@ -138,13 +158,62 @@ internal sealed record SagaDefinition(string Name, int Version, IReadOnlyList<Sa
             && Enumerable.Range(0, GroupOf(index).First).Any(earlier => Steps[earlier].Group == group)
         )
             problems.Add($"{where}: the steps of group '{group}' must be neighbours");
-        foreach (
-            var problem in SagaTemplate.FindProblems(
-                step.Input,
-                Steps.Take(GroupOf(index).First).Select(before => before.Name)
-            )
-        )
+        CheckPaths(step, [.. Steps.Take(GroupOf(index).First)], where, problems);
+    }
+
+    private void CheckPaths(SagaStep step, List<SagaStep> earlier, string where, List<string> problems)
+    {
+        var names = earlier.Select(before => before.Name).ToHashSet(StringComparer.Ordinal);
+        foreach (var problem in SagaTemplate.FindProblems(step.Input, names, IsStrict))
             problems.Add($"{where}: input: {problem}");
+        foreach (var problem in step.Condition?.FindProblems(names) ?? [])
+            problems.Add($"{where}: if: {problem}");
+
+        // The author of a condition may know that the input's values exist whenever the step runs.
+        if (step.Condition is null)
+            CheckCertain(SagaTemplate.Paths(step.Input, IsStrict), "input");
+        else if (step.Condition is { Exists: null, Subject: { } subject })
+            CheckCertain([subject], "if");
+
+        void CheckCertain(IEnumerable<SagaPath> paths, string member)
+        {
+            foreach (var path in paths.Where(path => !path.IsOptional))
+            {
+                if (WhyUncertain(path, step, earlier) is { } why)
+                    problems.Add($"{where}: {member}: '{path}' finds nothing if {why}; write '{path}?'");
+            }
+        }
+    }
+
+    /// <summary>Returns how the definition itself lets a saga come to a step without a path's value, or null.</summary>
+    private static string? WhyUncertain(SagaPath path, SagaStep step, List<SagaStep> earlier)
+    {
+        var sources = earlier.FindAll(before => path.MayReadOutputOf(before.Name));
+        if (sources is [{ Condition: not null } conditional])
+            return $"step '{conditional.Name}' is left out";
+        if (sources is [{ IsOptional: true } optional])
+            return $"step '{optional.Name}' fails";
+        var waits = earlier.Append(step).Where(each => each.WaitFor is { } signal && path.MayRead(signal)).ToList();
+        return waits.Count > 0 && waits.TrueForAll(each => each.After is not null)
+            ? $"the timer of step '{waits[0].Name}' ends before the signal comes"
+            : null;
+    }
+
+    private static void CheckUndo(SagaStep step, string where, List<string> problems)
+    {
+        if (step is { Kind: SagaStepKind.Compensatable, Compensation: null, NeedsUndo: true })
+            problems.Add($"{where} has no compensation; name one, write \"needsUndo\":false, or change its kind");
+        if (step is { Kind: SagaStepKind.Retriable, Compensation: not null })
+            problems.Add($"{where} is retriable, so its compensation would never be used; remove it");
+        if (step is { NeedsUndo: false, Compensation: not null })
+            problems.Add($"{where}: needsUndo is false, so its compensation would never be used; remove one of them");
+        if (step is { NeedsUndo: false, Kind: not SagaStepKind.Compensatable })
+            problems.Add($"{where}: needsUndo is only for steps before the pivot; remove it");
+        if (step is { IsOptional: true, NeedsUndo: true, Kind: not SagaStepKind.Retriable })
+            problems.Add(
+                $"{where}: optional is only for a retriable step or one with \"needsUndo\":false, "
+                    + "because a step that has failed may have had its effect"
+            );
     }
 
     private static void CheckRetry(SagaRetry retry, string where, List<string> problems)

@@ -9,7 +9,8 @@ namespace GrainDb.Engine.Sagas;
 
 /// <summary>
 /// Reads and writes definitions as JSON. Authors may leave out members that have defaults. The stored, canonical form
-/// has all of them. Unknown members are refused, because ignoring them would lose what the author meant.
+/// has all that 0.7.0 knows, and later ones only if they are used, so stored definitions keep their hashes. Unknown
+/// members are refused, because ignoring them would lose what the author meant.
 /// </summary>
 internal static class SagaDefinitionJson
 {
@@ -22,7 +23,12 @@ internal static class SagaDefinitionJson
     public static byte[] Encode(SagaDefinition definition)
     {
         return JsonSerializer.SerializeToUtf8Bytes(
-            new Document { Deadline = definition.Deadline, Steps = [.. definition.Steps.Select(ToDocument)] },
+            new Document
+            {
+                Deadline = definition.Deadline,
+                Steps = [.. definition.Steps.Select(ToDocument)],
+                Format = definition.Format == SagaDefinition.FirstFormat ? null : definition.Format,
+            },
             Options
         );
     }
@@ -35,12 +41,14 @@ internal static class SagaDefinitionJson
     /// <param name="version">The definition's version.</param>
     /// <param name="json">The author's JSON, or the canonical form.</param>
     /// <param name="problems">Everything that is wrong with the definition; empty if it is valid.</param>
+    /// <param name="defaultFormat">The format of JSON that names none. A stored one is then of the first.</param>
     /// <returns>Null if the definition is invalid.</returns>
     public static SagaDefinition? Read(
         string name,
         int version,
         ReadOnlySpan<byte> json,
-        out IReadOnlyList<string> problems
+        out IReadOnlyList<string> problems,
+        int defaultFormat = SagaDefinition.FirstFormat
     )
     {
         if (!Utf8.IsValid(json))
@@ -52,12 +60,23 @@ internal static class SagaDefinitionJson
         try
         {
             var document = JsonSerializer.Deserialize<Document>(json, Options);
+            if (document?.Format is { } unknown and not SagaDefinition.CurrentFormat)
+            {
+                problems = [$"format is {unknown}; leave it out, or write {SagaDefinition.CurrentFormat}"];
+                return null;
+            }
+
+            var format = document?.Format ?? defaultFormat;
+            var retry = format == SagaDefinition.FirstFormat ? SagaRetry.FirstDefault : SagaRetry.Default;
             var definition = new SagaDefinition(
                 name,
                 version,
-                [.. (document?.Steps ?? []).Select(ToStep)],
+                [.. (document?.Steps ?? []).Select(step => ToStep(step, retry))],
                 document?.Deadline
-            );
+            )
+            {
+                Format = format,
+            };
             problems = definition.FindProblems();
             return problems.Count == 0 ? definition : null;
         }
@@ -96,9 +115,13 @@ internal static class SagaDefinitionJson
             },
             WaitFor = step.WaitFor,
             Input = step.Input.ValueKind == JsonValueKind.Undefined ? null : step.Input,
+            After = step.After,
+            If = step.Condition,
+            NeedsUndo = step.NeedsUndo ? null : false,
+            Optional = step.IsOptional ? true : null,
         };
 
-    private static SagaStep ToStep(StepDocument? step)
+    private static SagaStep ToStep(StepDocument? step, SagaRetry defaults)
     {
         var retry = step?.Retry;
         return new SagaStep(
@@ -110,15 +133,21 @@ internal static class SagaDefinitionJson
             step?.Group,
             step?.Timeout ?? DefaultTimeout,
             new SagaRetry(
-                retry?.FirstPause ?? SagaRetry.Default.FirstPause,
-                retry?.Factor ?? SagaRetry.Default.Factor,
-                retry?.LongestPause ?? SagaRetry.Default.LongestPause,
-                retry?.ForwardAttempts ?? SagaRetry.Default.ForwardAttempts,
-                retry?.BackwardAttempts ?? SagaRetry.Default.BackwardAttempts
+                retry?.FirstPause ?? defaults.FirstPause,
+                retry?.Factor ?? defaults.Factor,
+                retry?.LongestPause ?? defaults.LongestPause,
+                retry?.ForwardAttempts ?? defaults.ForwardAttempts,
+                retry?.BackwardAttempts ?? defaults.BackwardAttempts
             ),
             step?.WaitFor,
             step?.Input ?? default
-        );
+        )
+        {
+            After = step?.After,
+            Condition = step?.If,
+            NeedsUndo = step?.NeedsUndo ?? true,
+            IsOptional = step?.Optional ?? false,
+        };
     }
 
     private static JsonSerializerOptions Create()
@@ -142,6 +171,8 @@ internal static class SagaDefinitionJson
         public List<StepDocument?>? Steps { get; init; }
 
         public TimeSpan? Deadline { get; init; }
+
+        public int? Format { get; init; }
     }
 
     private sealed record StepDocument
@@ -165,6 +196,14 @@ internal static class SagaDefinitionJson
         public string? WaitFor { get; init; }
 
         public JsonElement? Input { get; init; }
+
+        public TimeSpan? After { get; init; }
+
+        public SagaCondition? If { get; init; }
+
+        public bool? NeedsUndo { get; init; }
+
+        public bool? Optional { get; init; }
     }
 
     private sealed record RetryDocument

@@ -309,10 +309,18 @@ internal sealed class SagaDriver
         _answers.Add((call, Bounded(result)));
     }
 
-    private static SagaCallResult Bounded(SagaCallResult result) =>
-        SagaJson.WhyNot(result.Output) is { } why
-            ? new(SagaCallStatus.Bug, default, $"the service's output is invalid: {why}")
-            : result;
+    /// <summary>A rejection stays one, even if its JSON cannot be stored.</summary>
+    private static SagaCallResult Bounded(SagaCallResult result)
+    {
+        if (SagaJson.WhyNot(result.Output) is not { } why)
+            return result;
+        return result.Status == SagaCallStatus.Rejected
+            ? result with
+            {
+                Output = default,
+            }
+            : new(SagaCallStatus.Bug, default, $"the service's output is invalid: {why}");
+    }
 
     private void Accept(Batch batch)
     {
@@ -442,7 +450,7 @@ internal sealed class SagaDriver
                         ?? throw new InvalidOperationException($"{row.GetType().Name} cannot be the first row"),
                     [row]
                 )
-                : State.Apply(row);
+                : (proposal?.MovesTo is { } later ? State.On(later) : State).Apply(row);
             var bytes = SagaJson.Encode(row);
             Encoded.Add(bytes);
             _bytes += bytes.Length;

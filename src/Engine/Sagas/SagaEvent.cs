@@ -15,6 +15,7 @@ namespace GrainDb.Engine.Sagas;
 [JsonDerivedType(typeof(AttemptFailed), "attemptFailed")]
 [JsonDerivedType(typeof(StepCompleted), "stepCompleted")]
 [JsonDerivedType(typeof(StepRejected), "stepRejected")]
+[JsonDerivedType(typeof(StepLeftOut), "stepLeftOut")]
 [JsonDerivedType(typeof(UndoScheduled), "undoScheduled")]
 [JsonDerivedType(typeof(UndoCompleted), "undoCompleted")]
 [JsonDerivedType(typeof(PivotPassed), "pivotPassed")]
@@ -23,6 +24,7 @@ namespace GrainDb.Engine.Sagas;
 [JsonDerivedType(typeof(DeadlinePassed), "deadlinePassed")]
 [JsonDerivedType(typeof(Stuck), "stuck")]
 [JsonDerivedType(typeof(Operator), "operator")]
+[JsonDerivedType(typeof(Moved), "moved")]
 [JsonDerivedType(typeof(FailedOver), "failedOver")]
 [JsonDerivedType(typeof(Ended), "ended")]
 internal abstract record SagaEvent(DateTimeOffset At)
@@ -31,7 +33,7 @@ internal abstract record SagaEvent(DateTimeOffset At)
     /// <param name="At">When the row was appended.</param>
     /// <param name="Id">The saga's id.</param>
     /// <param name="Definition">The definition's name.</param>
-    /// <param name="Version">The definition's version, which stays the same for the saga's whole life.</param>
+    /// <param name="Version">The definition's version, until a row <see cref="Moved"/> names another.</param>
     /// <param name="Input">The saga's input.</param>
     public sealed record Started(DateTimeOffset At, string Id, string Definition, int Version, JsonElement Input)
         : SagaEvent(At)
@@ -87,7 +89,15 @@ internal abstract record SagaEvent(DateTimeOffset At)
     /// <summary>The service refused a step for a business reason. The step has no effect, and never will.</summary>
     /// <param name="At">When the row was appended.</param>
     /// <param name="Reason">The service's reason.</param>
-    public sealed record StepRejected(DateTimeOffset At, string Step, string Reason) : SagaEvent(At);
+    public sealed record StepRejected(DateTimeOffset At, string Step, string Reason) : SagaEvent(At)
+    {
+        /// <summary>The JSON of the rejection; undefined for none. Releases up to 0.7.0 cannot read it.</summary>
+        public JsonElement Details { get; init; }
+    }
+
+    /// <summary>The condition of a step was false. The step is never called.</summary>
+    /// <param name="At">When the row was appended.</param>
+    public sealed record StepLeftOut(DateTimeOffset At, string Step) : SagaEvent(At);
 
     /// <summary>A step is about to be undone.</summary>
     /// <param name="At">When the row was appended.</param>
@@ -144,6 +154,13 @@ internal abstract record SagaEvent(DateTimeOffset At)
         string Reason,
         JsonElement Output
     ) : SagaEvent(At);
+
+    /// <summary>A person moved the saga to a later version of its definition. See <see cref="SagaMove"/>.</summary>
+    /// <param name="At">When the row was appended.</param>
+    /// <param name="Version">That version.</param>
+    /// <param name="Actor">The person.</param>
+    /// <param name="Reason">The person's reason.</param>
+    public sealed record Moved(DateTimeOffset At, int Version, string Actor, string Reason) : SagaEvent(At);
 
     /// <summary>
     /// A forced failover may have lost rows before this one, whose calls were made. The saga does nothing until a

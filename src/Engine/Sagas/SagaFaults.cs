@@ -28,6 +28,10 @@ internal static class SagaFaults
         CommitHidesFailover = new(),
         // An operator's decision settles no step at its service.
         SettleNothing = new(),
+        // A timer counts from the saga's start, and not from the end of the step before it.
+        TimerFromStart = new(),
+        // A saga moves to a version that changes the steps which it has begun.
+        MoveAnyway = new(),
         // Compensation skips steps that a person skipped.
         ForgetSkipped = new();
 }

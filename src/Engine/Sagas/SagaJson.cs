@@ -56,6 +56,23 @@ internal static class SagaJson
         }
     }
 
+    /// <summary>Whether two values are equal. Nothing counts as null.</summary>
+    public static bool AreEqual(JsonElement first, JsonElement second)
+    {
+        try
+        {
+            return IsNone(first) || IsNone(second)
+                ? IsNone(first) && IsNone(second)
+                : JsonElement.DeepEquals(first, second);
+        }
+        catch (ArgumentOutOfRangeException)
+        {
+            return first.GetRawText() == second.GetRawText(); // a number has an exponent beyond an int
+        }
+    }
+
+    private static bool IsNone(JsonElement value) => value.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null;
+
     /// <exception cref="InvalidOperationException">A text is not valid Unicode.</exception>
     private static bool IsShallow(JsonElement element, int depth)
     {

@@ -9,9 +9,9 @@ namespace GrainDb.Engine.Sagas;
 /// with the same key.
 /// <para>
 /// Invariants: a step is called only after its <see cref="SagaEvent.StepScheduled"/> is durable, so no possible effect
-/// is ever forgotten. Before the pivot, a saga that turns back undoes every scheduled step, in reverse order. After the
-/// pivot it cannot turn back. It ends as <see cref="SagaStatus.Compensated"/> only when every step that could have an
-/// effect has a recorded outcome.
+/// is ever forgotten. Before the pivot, a saga that turns back undoes every scheduled step that needs it, in reverse
+/// order. After the pivot it cannot turn back. It ends as <see cref="SagaStatus.Compensated"/> only when each of those
+/// steps has a recorded outcome.
 /// </para>
 /// </summary>
 internal static class SagaMachine
@@ -33,7 +33,7 @@ internal static class SagaMachine
         if (state.Definition.Deadline is { } deadline && !state.IsOverdue && now >= state.StartedAt + deadline)
             return [new SagaAction.Append(new SagaEvent.DeadlinePassed(now))];
         var actions = state.IsBackward ? Backward(state, now, inFlight) : Forward(state, now, inFlight);
-        return actions.Count > 0 ? actions : [new SagaAction.Wait(NextMoment(state, inFlight))];
+        return actions.Count > 0 ? actions : [new SagaAction.Wait(NextMoment(state, now, inFlight))];
     }
 
     /// <summary>Converts a service's answer to a row.</summary>
@@ -64,8 +64,14 @@ internal static class SagaMachine
                 result.Output
             ),
             SagaCallStatus.Completed => new SagaEvent.StepCompleted(now, step.Step.Name, result.Output),
-            SagaCallStatus.Rejected when !call.IsUndo && step.Step.Kind != SagaStepKind.Retriable =>
-                new SagaEvent.StepRejected(now, step.Step.Name, reason),
+            SagaCallStatus.Rejected when !call.IsUndo && MayBeRejected(step.Step) => new SagaEvent.StepRejected(
+                now,
+                step.Step.Name,
+                reason
+            )
+            {
+                Details = state.Definition.HasCauses ? result.Output : default,
+            },
             SagaCallStatus.Bug or SagaCallStatus.Rejected => Failed(
                 step,
                 call.IsUndo,
@@ -179,10 +185,10 @@ internal static class SagaMachine
         if (
             !state.IsPastPivot
             && state.Steps.Any(step => step.Step.Kind != SagaStepKind.Compensatable)
-            && state.Steps.All(step => IsDone(step) || step.Step.Kind == SagaStepKind.Retriable)
+            && state.Steps.All(step => step.IsDone || step.Step.Kind == SagaStepKind.Retriable)
         )
             return [new SagaAction.Append(new SagaEvent.PivotPassed(now))];
-        var next = state.Steps.ToList().FindIndex(step => !IsDone(step));
+        var next = state.Steps.ToList().FindIndex(step => !step.IsDone);
         if (next < 0)
             return [new SagaAction.Append(new SagaEvent.Ended(now, SagaStatus.Completed))];
         var (first, last) = state.Definition.GroupOf(next);
@@ -190,25 +196,8 @@ internal static class SagaMachine
         for (var i = first; i <= last; i++)
         {
             var step = state.Steps[i];
-            if (
-                step.Status == SagaStepStatus.NotStarted
-                && !state.IsPaused
-                && (step.Step.WaitFor is not { } signal || state.Signals.ContainsKey(signal))
-            )
-            {
-                var input = step.Step.InputFor(state);
-                if (SagaJson.WhyNot(input) is { } why)
-                    return state.StuckIn is null
-                        ?
-                        [
-                            new SagaAction.Append(
-                                new SagaEvent.Stuck(now, step.Step.Name, $"its input is invalid: {why}")
-                            ),
-                        ]
-                        : [];
-                return [new SagaAction.Append(new SagaEvent.StepScheduled(now, step.Step.Name, input))];
-            }
-
+            if (step.Status == SagaStepStatus.NotStarted && !state.IsPaused && Begin(state, step, now) is { } row)
+                return [new SagaAction.Append(row)];
             if (step.Status == SagaStepStatus.Scheduled && MayCall(state, step, now, inFlight))
                 actions.Add(new SagaAction.Call(step, IsUndo: false, step.Failed + 1));
         }
@@ -216,10 +205,46 @@ internal static class SagaMachine
         return actions;
     }
 
+    /// <summary>
+    /// Returns the row that schedules a step which the saga has reached, leaves it out, or says why neither is
+    /// possible. Null while the step waits, or the saga is stuck already.
+    /// </summary>
+    private static SagaEvent? Begin(SagaState state, SagaStepState reached, DateTimeOffset now)
+    {
+        var step = reached.Step;
+        var waits = state.Waits(reached, now);
+
+        // A step that is left out does not wait, unless its condition asks what came of the wait.
+        if (step.Condition is { } condition && !(waits && condition.Subject!.IsOfSignal))
+        {
+            var holds = condition.Holds(state, out var problem);
+            if (problem is not null)
+                return Stuck($"its condition cannot be decided: {problem}");
+            if (!holds)
+                return new SagaEvent.StepLeftOut(now, step.Name);
+        }
+
+        if (waits)
+            return null;
+        if (state.Definition.IsStrict && SagaTemplate.FindMissing(step.Input, state).FirstOrDefault() is { } missing)
+            return Stuck($"its input is invalid: {missing.NotFound}");
+        var input = step.InputFor(state);
+        return SagaJson.WhyNot(input) is { } why
+            ? Stuck($"its input is invalid: {why}")
+            : new SagaEvent.StepScheduled(now, step.Name, input);
+
+        SagaEvent? Stuck(string reason) =>
+            state.StuckIn is null ? new SagaEvent.Stuck(now, step.Name, SagaLimits.Shorten(reason)) : null;
+    }
+
     private static List<SagaAction> Backward(SagaState state, DateTimeOffset now, IReadOnlySet<string> inFlight)
     {
         if (FindExhausted(state) is { } stuck)
             return [new SagaAction.Append(new SagaEvent.Stuck(now, stuck.Step.Name, stuck.Reason ?? ""))];
+
+        // A running call that needs no undo must not land after the compensations, as a change of status could.
+        if (state.Steps.Any(step => !step.Step.NeedsUndo && inFlight.Contains(step.Step.Name)))
+            return [];
         var next = state.Steps.ToList().FindLastIndex(MustBeUndone);
         if (next < 0)
             return EndBackward(state, now);
@@ -258,7 +283,7 @@ internal static class SagaMachine
 
     private static bool MustBeUndone(SagaStepState step) => step.HasObligation && step.Step.Compensation is not null;
 
-    private static bool IsDone(SagaStepState step) => step.Status is SagaStepStatus.Completed or SagaStepStatus.Skipped;
+    private static bool MayBeRejected(SagaStep step) => step.Kind != SagaStepKind.Retriable || step.IsOptional;
 
     private static bool MayCall(
         SagaState state,
@@ -278,7 +303,7 @@ internal static class SagaMachine
                 && step.Status == (state.IsBackward ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled)
             );
 
-    private static DateTimeOffset? NextMoment(SagaState state, IReadOnlySet<string> inFlight)
+    private static DateTimeOffset? NextMoment(SagaState state, DateTimeOffset now, IReadOnlySet<string> inFlight)
     {
         var moments = state.IsPaused
             ? []
@@ -288,6 +313,7 @@ internal static class SagaMachine
                     && !inFlight.Contains(step.Step.Name)
                 )
                 .Select(step => step.RetryAt)
+                .Concat(state.Steps.Select(state.TimerOf).OfType<DateTimeOffset>().Where(end => end > now))
                 .ToList();
         if (state.Definition.Deadline is { } deadline && !state.IsOverdue)
             moments.Add(state.StartedAt + deadline);

@@ -30,13 +30,34 @@ internal sealed class SagaPath
     private SagaPath(string text, Segment[] segments, SagaPath? unquoted) =>
         (_text, _segments, _unquoted) = (text, segments, unquoted);
 
+    /// <summary>Whether the path ends with <c>?</c>, and so gives null if it finds nothing.</summary>
+    public bool IsOptional { get; private set; }
+
+    /// <summary>Whether the path reads a signal.</summary>
+    public bool IsOfSignal => Root.Text == Signals;
+
+    /// <summary>The reason of a saga that is stuck because the path finds nothing.</summary>
+    public string NotFound => $"'{_text}' finds nothing; if the value may be absent, write '{_text}?'";
+
     private Segment Root => _segments[0];
 
     /// <summary>Returns the path that a string of a template stands for; null if it is a text.</summary>
-    public static SagaPath? Of(string text)
+    /// <param name="text">The string.</param>
+    /// <param name="isStrict">See <see cref="SagaDefinition.IsStrict"/>. Otherwise <c>?</c> is part of a name.</param>
+    public static SagaPath? Of(string text, bool isStrict)
     {
         if (!text.StartsWith(Prefix, StringComparison.Ordinal))
             return null;
+        var isOptional = isStrict && text.EndsWith('?');
+        var path = Parse(isOptional ? text[..^1] : text);
+        path.IsOptional = isOptional;
+        return path;
+    }
+
+    public override string ToString() => IsOptional ? $"{_text}?" : _text;
+
+    private static SagaPath Parse(string text)
+    {
         var plain = new SagaPath(
             text,
             Array.ConvertAll(text[Prefix.Length..].Split('.'), Segment.Parse),
@@ -71,7 +92,9 @@ internal sealed class SagaPath
             : null;
     }
 
-    public bool MayRead(string signal) => Root.Text == Signals && Sources().Any(source => source.Name == signal);
+    public bool MayRead(string signal) => IsOfSignal && Sources().Any(source => source.Name == signal);
+
+    public bool MayReadOutputOf(string step) => Root.Text == Steps && Sources().Any(source => source.Name == step);
 
     /// <summary>Returns the value; undefined if it is missing.</summary>
     public JsonElement Resolve(SagaState saga) =>

@@ -51,16 +51,20 @@ internal sealed class SagaProposal
     /// <summary>The definition with which the request may start a saga; otherwise null.</summary>
     internal SagaDefinition? Starts { get; private init; }
 
-    /// <summary>Starts the saga. If it was already started with the same input, nothing happens.</summary>
+    /// <summary>The definition to which the request may move a saga; otherwise null.</summary>
+    internal SagaDefinition? MovesTo { get; private set; }
+
+    /// <summary>
+    /// Starts the saga. If it was already started with the same input, nothing happens, whatever its version is: the
+    /// program that repeats a start may be a later or an earlier release.
+    /// </summary>
     /// <param name="definition">The definition for a new saga.</param>
-    /// <param name="isVersionFixed">Whether an existing saga on another version is a conflict.</param>
     /// <param name="input">The saga's input.</param>
     /// <param name="traceParent">The trace of the request; null for none.</param>
     /// <param name="done">Called once with the decision.</param>
     public static SagaProposal Start(
         string id,
         SagaDefinition definition,
-        bool isVersionFixed,
         JsonElement input,
         string? traceParent,
         Action<SagaVerdict> done
@@ -79,10 +83,7 @@ internal sealed class SagaProposal
                         SendsOutputs = true,
                     }
                 );
-            return
-                state.Definition.Name == definition.Name
-                && (!isVersionFixed || state.Definition.Version == definition.Version)
-                && JsonElement.DeepEquals(state.Input, input)
+            return state.Definition.Name == definition.Name && JsonElement.DeepEquals(state.Input, input)
                 ? new SagaVerdict.Already(IsRepeated: true)
                 : new SagaVerdict.Refused(
                     Failure.NotApplied(
@@ -142,6 +143,29 @@ internal sealed class SagaProposal
                 ? new SagaVerdict.Already(IsRepeated: false)
             : SagaMachine.WhyNot(state, action, step) is { } refused ? new SagaVerdict.Refused(refused)
             : new SagaVerdict.Row(new SagaEvent.Operator(now, action, step, actor, reason, output)));
+
+    /// <summary>Moves the saga to a later version of its definition. Repeating it is not an error.</summary>
+    public static SagaProposal Move(
+        SagaDefinition target,
+        string actor,
+        string reason,
+        IdempotencyStamp? stamp,
+        Action<SagaVerdict> done
+    )
+    {
+        var proposal = Existing(stamp, done, Evaluate);
+        proposal.MovesTo = target;
+        return proposal;
+
+        SagaVerdict Evaluate(SagaState state, DateTimeOffset now)
+        {
+            if (state.Definition.Version == target.Version)
+                return new SagaVerdict.Already(IsRepeated: false);
+            return SagaMove.WhyNot(state, target, now) is { } refused
+                ? new SagaVerdict.Refused(refused)
+                : new SagaVerdict.Row(new SagaEvent.Moved(now, target.Version, actor, reason));
+        }
+    }
 
     /// <summary>Waits until the saga's log has been read.</summary>
     public static SagaProposal Look(Action<SagaVerdict> done) =>

@@ -12,29 +12,15 @@ internal static class SagaSignals
     public static string? WarningFor(SagaState state, string name, JsonElement payload)
     {
         var definition = state.Definition;
-        if (!definition.Steps.Any(step => Uses(step, name)))
+        if (!definition.Steps.Any(step => Uses(step, name, definition.IsStrict)))
             return $"no step of {definition.Name} version {definition.Version} uses the signal '{name}'";
-        return state.Signals.TryGetValue(name, out var first) && !AreSame(first, payload)
+        return state.Signals.TryGetValue(name, out var first) && !SagaJson.AreEqual(first, payload)
             ? $"this value was ignored: the saga already has the signal '{name}' with another value"
             : null;
     }
 
-    private static bool Uses(SagaStep step, string name) =>
-        step.WaitFor == name || SagaTemplate.Texts(step.Input).Any(text => SagaPath.Of(text)?.MayRead(name) ?? false);
-
-    private static bool AreSame(JsonElement first, JsonElement second)
-    {
-        try
-        {
-            return IsNone(first) || IsNone(second)
-                ? IsNone(first) && IsNone(second)
-                : JsonElement.DeepEquals(first, second);
-        }
-        catch (ArgumentOutOfRangeException)
-        {
-            return first.GetRawText() == second.GetRawText(); // a number has an exponent beyond an int
-        }
-    }
-
-    private static bool IsNone(JsonElement value) => value.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null;
+    private static bool Uses(SagaStep step, string name, bool isStrict) =>
+        step.WaitFor == name
+        || step.Condition?.Subject?.MayRead(name) == true
+        || SagaTemplate.Paths(step.Input, isStrict).Any(path => path.MayRead(name));
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text.Json;
 
 namespace GrainDb.Engine.Sagas;
@@ -13,6 +14,8 @@ internal sealed record SagaState
         "a forced failover may have lost the last rows of its log, whose calls were made; "
         + "check its services, then resume it";
 
+    private static readonly JsonElement Null = JsonElement.Parse("null");
+
     private SagaState(SagaDefinition definition, SagaEvent.Started started)
     {
         Definition = definition;
@@ -25,8 +28,8 @@ internal sealed record SagaState
         Steps = [.. definition.Steps.Select(step => new SagaStepState(step))];
     }
 
-    /// <summary>The definition with which the saga began.</summary>
-    public SagaDefinition Definition { get; }
+    /// <summary>The definition with which the saga began, or to which it has moved.</summary>
+    public SagaDefinition Definition { get; private init; }
 
     /// <summary>The saga's id.</summary>
     public string Id { get; }
@@ -88,6 +91,9 @@ internal sealed record SagaState
     /// <summary>Why the saga turned back or was closed by a person; otherwise null.</summary>
     public string? Reason { get; private init; }
 
+    /// <summary>Why the saga turned back, for its compensations; null while it goes forward.</summary>
+    public SagaCause? Cause { get; private init; }
+
     /// <summary>Why the saga is stuck; otherwise null.</summary>
     private string? StuckReason { get; init; }
 
@@ -111,6 +117,8 @@ internal sealed record SagaState
     public DateTimeOffset UpdatedAt { get; private init; }
 
     /// <summary>Computes the state from a whole log.</summary>
+    /// <param name="definition">The version of the last move, or else of the start.</param>
+    /// <param name="rows">The log.</param>
     /// <exception cref="InvalidDataException">The rows do not fit the definition.</exception>
     public static SagaState Of(SagaDefinition definition, IEnumerable<SagaEvent> rows)
     {
@@ -124,8 +132,45 @@ internal sealed record SagaState
     public JsonElement OutputOf(string step) =>
         Steps.FirstOrDefault(state => state.Step.Name == step)?.Output ?? default;
 
-    /// <summary>Returns the payload of a signal; undefined if it has not arrived.</summary>
-    public JsonElement PayloadOf(string signal) => Signals.GetValueOrDefault(signal);
+    /// <summary>Returns the payload of a signal; null if it has none, and undefined if it has not arrived.</summary>
+    public JsonElement PayloadOf(string signal)
+    {
+        if (!Signals.TryGetValue(signal, out var payload))
+            return default;
+        return payload.ValueKind == JsonValueKind.Undefined ? Null : payload;
+    }
+
+    /// <summary>
+    /// Returns when the timer of a step ends. Null unless the saga has reached the step, and has neither begun it nor
+    /// got its signal.
+    /// </summary>
+    public DateTimeOffset? TimerOf(SagaStepState step)
+    {
+        if (step is not { Status: SagaStepStatus.NotStarted, Step.After: { } after } || IsBackward || End is not null)
+            return null;
+        var earlier = Steps[..Definition.GroupOf(Steps.IndexOf(step)).First];
+        if (HasSignalOf(step) || earlier.Any(before => !before.IsDone))
+            return null;
+        var reachedAt = earlier.IsEmpty || SagaFaults.TimerFromStart ? StartedAt : earlier.Max(before => before.DoneAt);
+        return reachedAt + after;
+    }
+
+    /// <summary>Whether a step that has not begun must still wait for its signal or its timer.</summary>
+    public bool Waits(SagaStepState step, DateTimeOffset now) =>
+        (step.Step.WaitFor is not null || step.Step.After is not null) && !HasSignalOf(step) && !(TimerOf(step) <= now);
+
+    /// <summary>Returns the saga on a later version, which <see cref="SagaMove"/> has allowed.</summary>
+    public SagaState On(SagaDefinition later) =>
+        this with
+        {
+            Definition = later,
+            Steps =
+            [
+                .. later.Steps.Select(
+                    (step, index) => index < Steps.Length ? Steps[index] with { Step = step } : new SagaStepState(step)
+                ),
+            ],
+        };
 
     /// <summary>Returns a step.</summary>
     /// <exception cref="InvalidDataException">The definition has no such step.</exception>
@@ -144,16 +189,13 @@ internal sealed record SagaState
         if (IsBackward)
             return SagaStatus.Compensating;
         if (Steps.All(step => step.Status == SagaStepStatus.NotStarted))
-            return Steps[0].Step.WaitFor is { } first && !Signals.ContainsKey(first)
-                ? SagaStatus.Waiting
-                : SagaStatus.Pending;
+            return Waits(Steps[0], now) ? SagaStatus.Waiting : SagaStatus.Pending;
         var active = Steps.Where(step => step.Status == SagaStepStatus.Scheduled).ToList();
         return active.Count > 0
             ? active.TrueForAll(step => step.RetryAt > now)
                 ? SagaStatus.Waiting
                 : SagaStatus.Running
-            : Steps.FirstOrDefault(step => step.Status == SagaStepStatus.NotStarted) is { Step.WaitFor: { } signal }
-            && !Signals.ContainsKey(signal)
+            : Steps.FirstOrDefault(step => step.Status == SagaStepStatus.NotStarted) is { } next && Waits(next, now)
                 ? SagaStatus.Waiting
                 : SagaStatus.Running;
     }
@@ -167,12 +209,14 @@ internal sealed record SagaState
         var next = row switch
         {
             SagaEvent.StepScheduled scheduled => With(scheduled.Step, step =>
-                step with
-                {
-                    Status = SagaStepStatus.Scheduled,
-                    Input = scheduled.Input,
-                }
-            ),
+                    step with
+                    {
+                        Status = SagaStepStatus.Scheduled,
+                        Input = scheduled.Input,
+                    }
+                )
+                .Unstuck(scheduled.Step), // a signal may have brought what the input lacked
+            SagaEvent.StepLeftOut left => Done(left.Step, SagaStepStatus.LeftOut, left.At),
             SagaEvent.AttemptFailed failed => With(failed.Step, step =>
                     step with
                     {
@@ -182,25 +226,16 @@ internal sealed record SagaState
                         Reason = failed.Reason,
                     }
                 )
-                .TurnedBackIfExhausted(failed),
+                .GivenUpIfExhausted(failed),
             SagaEvent.StepCompleted completed => With(completed.Step, step =>
                     step with
                     {
-                        Status = SagaStepStatus.Completed,
                         Output = completed.Output,
                         Reason = null,
                     }
                 )
-                .Unstuck(completed.Step),
-            SagaEvent.StepRejected rejected => With(rejected.Step, step =>
-                    step with
-                    {
-                        Status = SagaStepStatus.Rejected,
-                        Reason = rejected.Reason,
-                        IsRefusalOpen = IsConflict(rejected.Reason),
-                    }
-                )
-                .TurnedBack($"{rejected.Step} was rejected: {rejected.Reason}"),
+                .Done(completed.Step, SagaStepStatus.Completed, completed.At),
+            SagaEvent.StepRejected rejected => Apply(rejected),
             SagaEvent.UndoScheduled undo => With(undo.Step, step =>
                 step with
                 {
@@ -226,9 +261,12 @@ internal sealed record SagaState
                 {
                     Signals = Signals.Add(signal.Name, signal.Payload),
                 },
-            SagaEvent.CancelRequested cancel => TurnedBack(By("cancelled", cancel.Actor, cancel.Reason)),
+            SagaEvent.CancelRequested cancel => TurnedBack(
+                By("cancelled", cancel.Actor, cancel.Reason),
+                SagaCause.Cancellation(cancel.Reason)
+            ),
             SagaEvent.DeadlinePassed => CanTurnBack
-                ? (this with { IsOverdue = true }).TurnedBack("the deadline has passed")
+                ? (this with { IsOverdue = true }).TurnedBack("the deadline has passed", new(SagaCauseKind.Deadline))
                 : this with
                 {
                     IsOverdue = true,
@@ -236,6 +274,9 @@ internal sealed record SagaState
             SagaEvent.Stuck stuck => this with { StuckIn = stuck.Step, StuckReason = stuck.Reason },
             SagaEvent.FailedOver => this with { IsHeld = true, IsPaused = true, PauseReason = FailoverReason },
             SagaEvent.Operator intervened => Apply(intervened),
+            SagaEvent.Moved moved when moved.Version <= Definition.Version => StuckIn is { } stuck && !HasBegun(stuck)
+                ? Unstuck(stuck)
+                : this,
             SagaEvent.Ended ended => this with { End = ended.Status },
             _ => throw new InvalidDataException($"{row.GetType().Name} cannot follow in the log of saga {Id}"),
         };
@@ -265,16 +306,40 @@ internal sealed record SagaState
         return
             !IsBackward
             && Steps.FirstOrDefault(step => step.Status is SagaStepStatus.NotStarted or SagaStepStatus.Scheduled)
-                is { Status: SagaStepStatus.NotStarted, Step.WaitFor: { } signal }
-            && !Signals.ContainsKey(signal)
-            ? $"waits for signal '{signal}'"
+                is { Status: SagaStepStatus.NotStarted } next
+            && Waits(next, now)
+            ? DescribeWait(next)
             : Reason;
     }
+
+    private string DescribeWait(SagaStepState step)
+    {
+        var signal = step.Step.WaitFor;
+        if (TimerOf(step) is not { } end)
+            return $"waits for signal '{signal}'";
+        var until = string.Create(CultureInfo.InvariantCulture, $"until {end.UtcDateTime:s}Z");
+        return signal is null ? $"waits {until}" : $"waits for signal '{signal}', at most {until}";
+    }
+
+    private bool HasSignalOf(SagaStepState step) => step.Step.WaitFor is { } signal && Signals.ContainsKey(signal);
+
+    /// <remarks>Rows before a move can name steps that had not begun, and that the later version lacks.</remarks>
+    private bool HasBegun(string name) =>
+        Steps.Any(step => step.Step.Name == name && step.Status != SagaStepStatus.NotStarted);
 
     private static SagaState Begin(SagaDefinition definition, SagaEvent row) =>
         row is SagaEvent.Started started
             ? new SagaState(definition, started) { UpdatedAt = started.At }
             : throw new InvalidDataException($"a saga's log begins with {row.GetType().Name}");
+
+    private SagaState Apply(SagaEvent.StepRejected row)
+    {
+        var next = With(row.Step, step => step with { Reason = row.Reason, IsRefusalOpen = IsConflict(row.Reason) });
+        if (Find(row.Step).Step.IsOptional)
+            return next.Done(row.Step, SagaStepStatus.Rejected, row.At);
+        return next.With(row.Step, step => step with { Status = SagaStepStatus.Rejected })
+            .TurnedBack($"{row.Step} was rejected: {row.Reason}", SagaCause.Of(row));
+    }
 
     private SagaState Apply(SagaEvent.Operator row) =>
         row.Action switch
@@ -285,6 +350,7 @@ internal sealed record SagaState
                 PauseReason = By("paused", row.Actor, row.Reason),
             },
             SagaOperatorAction.Resume => this with { IsHeld = false, IsPaused = false, PauseReason = null },
+            SagaOperatorAction.Retry when !HasBegun(row.Step!) => Unstuck(row.Step!),
             SagaOperatorAction.Retry => With(row.Step!, step =>
                     step with
                     {
@@ -294,15 +360,8 @@ internal sealed record SagaState
                     }
                 )
                 .Unstuck(row.Step!),
-            SagaOperatorAction.Skip => With(row.Step!, step =>
-                    step with
-                    {
-                        Status = SagaStepStatus.Skipped,
-                        Output = row.Output,
-                        Reason = row.Reason,
-                    }
-                )
-                .Unstuck(row.Step!),
+            SagaOperatorAction.Skip => With(row.Step!, step => step with { Output = row.Output, Reason = row.Reason })
+                .Done(row.Step!, SagaStepStatus.Skipped, row.At),
             SagaOperatorAction.MarkUndone => With(row.Step!, step =>
                     step with
                     {
@@ -311,7 +370,10 @@ internal sealed record SagaState
                     }
                 )
                 .Unstuck(row.Step!),
-            SagaOperatorAction.Compensate => TurnedBack(By("turned back", row.Actor, row.Reason)),
+            SagaOperatorAction.Compensate => TurnedBack(
+                By("turned back", row.Actor, row.Reason),
+                SagaCause.Cancellation(row.Reason)
+            ),
             SagaOperatorAction.Close => this with
             {
                 End = SagaStatus.ClosedManually,
@@ -326,24 +388,40 @@ internal sealed record SagaState
         return this with { Steps = Steps.SetItem(index, change(Steps[index])) };
     }
 
+    private SagaState Done(string name, SagaStepStatus status, DateTimeOffset at) =>
+        With(name, step => step with { Status = status, DoneAt = at }).Unstuck(name);
+
     /// <summary>
-    /// Before the pivot, a saga turns back when a step has used all of its attempts. That step's own compensation comes
-    /// first, because its outcome is unknown.
+    /// When a step has used all of its attempts, the saga goes on if the step is optional. Otherwise, before the pivot,
+    /// it turns back. That step's own compensation comes first, because its outcome is unknown.
     /// </summary>
-    private SagaState TurnedBackIfExhausted(SagaEvent.AttemptFailed failed)
+    private SagaState GivenUpIfExhausted(SagaEvent.AttemptFailed failed)
     {
         var step = Find(failed.Step).Step;
-        return
-            failed is { IsExhausted: true, IsUndo: false, IsBug: false }
-            && step.Compensation is not null
-            && !IsPastPivot
-            ? TurnedBack($"{failed.Step} failed {failed.Attempt} times: {failed.Reason}")
-            : this;
+        if (failed is not { IsExhausted: true, IsUndo: false, IsBug: false })
+            return this;
+        if (step.IsOptional)
+            return Done(failed.Step, SagaStepStatus.Failed, failed.At);
+        if (IsPastPivot || step is { Compensation: null, NeedsUndo: true })
+            return this;
+        return TurnedBack(
+            $"{failed.Step} failed {failed.Attempt} times: {failed.Reason}",
+            new(SagaCauseKind.Failed, failed.Step, failed.Reason)
+        );
     }
 
     /// <summary>A saga that was stuck going forward is no longer stuck when it turns back.</summary>
-    private SagaState TurnedBack(string reason) =>
-        IsBackward ? this : this with { IsBackward = true, Reason = reason, StuckIn = null, StuckReason = null };
+    private SagaState TurnedBack(string reason, SagaCause cause) =>
+        IsBackward
+            ? this
+            : this with
+            {
+                IsBackward = true,
+                Reason = reason,
+                Cause = cause,
+                StuckIn = null,
+                StuckReason = null,
+            };
 
     /// <summary>
     /// Releases up to 0.1.0 stored such a reason if an HTTP service answered 409. Newer releases never write it.

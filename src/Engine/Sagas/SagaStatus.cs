@@ -9,7 +9,7 @@ internal enum SagaStatus
     /// <summary>Running its steps.</summary>
     Running,
 
-    /// <summary>Waiting for the next attempt or for a signal.</summary>
+    /// <summary>Waiting for the next attempt, a signal or a timer.</summary>
     Waiting,
 
     /// <summary>Undoing its steps.</summary>
@@ -24,7 +24,7 @@ internal enum SagaStatus
     /// <summary>A compensation keeps failing. The saga tries it again at long intervals.</summary>
     StuckBackward,
 
-    /// <summary>Every step had its effect. Final.</summary>
+    /// <summary>Every step had its effect, unless it was left out or is optional. Final.</summary>
     Completed,
 
     /// <summary>Every effect is undone, each with a recorded outcome. Final.</summary>
@@ -57,4 +57,10 @@ internal enum SagaStepStatus
 
     /// <summary>Undone, or marked as undone by a person.</summary>
     Undone,
+
+    /// <summary>The step's condition was false, so it was never called.</summary>
+    LeftOut,
+
+    /// <summary>An optional step has used all of its attempts. It may have had its effect.</summary>
+    Failed,
 }

@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Sagas;
 /// <summary>Whether and how a step can be undone. In a definition the kinds appear in this order.</summary>
 internal enum SagaStepKind
 {
-    /// <summary>The step has a compensation.</summary>
+    /// <summary>The step has a compensation, or says that it needs none.</summary>
     Compensatable,
 
     /// <summary>
@@ -34,8 +34,20 @@ internal sealed record SagaRetry(
     int BackwardAttempts
 )
 {
-    /// <summary>200 ms, doubled up to 30 s; 8 attempts forward and 20 backward.</summary>
-    public static readonly SagaRetry Default = new(TimeSpan.FromMilliseconds(200), 2, TimeSpan.FromSeconds(30), 8, 20);
+    /// <summary>
+    /// The attempts forward take about an hour, so that an outage of a service undoes no saga. Fewer will do backward,
+    /// because a compensation is tried on while its saga is stuck.
+    /// </summary>
+    public static readonly SagaRetry Default = new(
+        TimeSpan.FromMilliseconds(200),
+        Factor: 2,
+        TimeSpan.FromSeconds(30),
+        ForwardAttempts: 250,
+        BackwardAttempts: 20
+    );
+
+    /// <summary>The default of releases up to 0.7.0, which their stored definitions contain.</summary>
+    public static readonly SagaRetry FirstDefault = Default with { ForwardAttempts = 8 };
 
     /// <summary>
     /// Returns the pause after a failed attempt: uniform between zero and the bound (Brooker, "Exponential Backoff And
@@ -52,7 +64,7 @@ internal sealed record SagaRetry(
 /// <param name="Service">The service that carries out the step.</param>
 /// <param name="Action">The service's action.</param>
 /// <param name="Compensation">
-/// The service's action that undoes the step; null for none. Every compensatable step has one.
+/// The service's action that undoes the step; null for none.
 /// </param>
 /// <param name="Kind">Whether and how the step can be undone.</param>
 /// <param name="Group">Neighbouring steps with the same group run in parallel; null for a step that runs alone.</param>
@@ -76,6 +88,21 @@ internal sealed record SagaStep(
     JsonElement Input
 )
 {
+    /// <summary>
+    /// The step begins this long after the saga has reached it, or at its signal if that comes first; null for no
+    /// timer.
+    /// </summary>
+    public TimeSpan? After { get; init; }
+
+    /// <summary>The step is left out unless this holds; null for a step that always runs.</summary>
+    public SagaCondition? Condition { get; init; }
+
+    /// <summary>False if the author says that a step before the pivot needs no compensation.</summary>
+    public bool NeedsUndo { get; init; } = true;
+
+    /// <summary>Whether the saga goes on after the step was rejected, or has used all of its attempts.</summary>
+    public bool IsOptional { get; init; }
+
     /// <summary>
     /// Builds the service's input if <see cref="Input"/> is undefined; null for the saga's unchanged input. It comes
     /// from the service and is not part of the definition.

@@ -29,6 +29,14 @@ internal sealed record SagaStepState(SagaStep Step)
     /// <summary>Why the last attempt failed or was refused; otherwise null.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>When the step became <see cref="IsDone"/>. The timers of the next steps count from here.</summary>
+    public DateTimeOffset DoneAt { get; init; }
+
+    /// <summary>Whether the saga can go on to the next step.</summary>
+    public bool IsDone =>
+        Status is SagaStepStatus.Completed or SagaStepStatus.Skipped or SagaStepStatus.LeftOut or SagaStepStatus.Failed
+        || (Status == SagaStepStatus.Rejected && Step.IsOptional);
+
     /// <summary>
     /// Whether an HTTP service answered 409, which releases up to 0.1.0 logged as a refusal. But 409 may mean that an
     /// earlier call is still being processed, so the effect may exist or still appear.
@@ -41,7 +49,10 @@ internal sealed record SagaStepState(SagaStep Step)
     /// was never called.
     /// </summary>
     public bool HasObligation =>
-        Status is SagaStepStatus.Scheduled or SagaStepStatus.Completed or SagaStepStatus.Undoing
-        || (Status == SagaStepStatus.Skipped && Input.ValueKind != JsonValueKind.Undefined)
-        || (Status == SagaStepStatus.Rejected && IsRefusalOpen);
+        Step.NeedsUndo
+        && (
+            Status is SagaStepStatus.Scheduled or SagaStepStatus.Completed or SagaStepStatus.Undoing
+            || (Status == SagaStepStatus.Skipped && Input.ValueKind != JsonValueKind.Undefined)
+            || (Status == SagaStepStatus.Rejected && IsRefusalOpen)
+        );
 }

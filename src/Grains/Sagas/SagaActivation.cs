@@ -40,6 +40,7 @@ internal sealed class SagaActivation(
     SagaRoutes routes,
     SagaLog log,
     SagaDefinitions definitions,
+    MissingPaths missingPaths,
     SagaCalls calls,
     SagaHomes homes,
     MemoryGuard memory,
@@ -161,9 +162,7 @@ internal sealed class SagaActivation(
         if (homes.CheckRegion(SagaId.RegionOf(Id)) is { } homeless)
             return SagaAnswer.Failed(homeless);
         var budget = new TimeBudget(time, timeout);
-        var (failure, definition) = start.Version is { } version
-            ? await definitions.FindAsync(start.Definition, version, timeout, CancellationToken.None)
-            : await definitions.FindNewestAsync(start.Definition, timeout, CancellationToken.None);
+        var (failure, definition) = await definitions.FindAsync(start, timeout, CancellationToken.None);
         if (failure is not null)
             return SagaAnswer.Failed(failure);
         if (await CatchUpAsync(budget.Left) is { } unread)
@@ -177,15 +176,7 @@ internal sealed class SagaActivation(
             return SagaAnswer.Failed(full);
         var input = JsonSerializer.Deserialize<JsonElement>(start.Input.Span);
         return await ProposeAsync(
-            done =>
-                SagaProposal.Start(
-                    Id,
-                    definition!,
-                    start.Version is not null && !start.IsSameOnAnyVersion,
-                    input,
-                    start.TraceParent,
-                    done
-                ),
+            done => SagaProposal.Start(Id, definition!, input, start.TraceParent, done),
             budget.Left
         );
     }
@@ -248,6 +239,8 @@ internal sealed class SagaActivation(
             idempotency = idempotency with { NotAfter = default };
         }
 
+        if (command.Kind == SagaCommandKind.Move)
+            return await MoveAsync(look.Saga!.Summary.Definition, command, idempotency, budget);
         if (await SettleAsync(command, payload, budget.Left) is { } unsettled)
             return SagaAnswer.Failed(unsettled);
         return Warned(
@@ -261,6 +254,14 @@ internal sealed class SagaActivation(
                     Warning = SagaSignals.WarningFor(state, command.Target!, payload),
                 }
                 : answer;
+    }
+
+    private async Task<SagaAnswer> MoveAsync(string name, SagaCommand move, IdempotencyStamp? stamp, TimeBudget budget)
+    {
+        var (failure, target) = await definitions.FindAsync(name, move.Version, budget.Left, CancellationToken.None);
+        return failure is null
+            ? await ProposeAsync(done => SagaProposal.Move(target!, move.Actor, move.Reason, stamp, done), budget.Left)
+            : SagaAnswer.Failed(failure);
     }
 
     /// <summary>The saga as its log has it now.</summary>
@@ -506,6 +507,7 @@ internal sealed class SagaActivation(
         if (outcome != SagaAppendOutcome.Appended)
             return;
         SagaInstruments.Appended(append);
+        missingPaths.Note(append);
         SagasLog.Appended(logger, Id, append.Rows.Count, SagaJson.NameOf(append.After.StatusAt(Now)));
         if ((append.After.IsHeld ? SagaIndexRow.StepOf(append.After)?.Step.Name : append.After.StuckIn) is { } stuck)
             SagasLog.Stuck(logger, Id, stuck, append.After.WhyHere(Now));

@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Keys;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
@@ -21,6 +23,7 @@ namespace GrainDb.Grains.Sagas;
 internal sealed class SagaDefinitions(
     SagaRows rows,
     IKeyValueStore keys,
+    CatalogCache catalog,
     SagaServiceRegistry services,
     IEnumerable<SagaDefinition> builtIn,
     TimeProvider time,
@@ -38,6 +41,12 @@ internal sealed class SagaDefinitions(
     );
 
     private readonly ConcurrentDictionary<(string Name, int Version), SagaDefinition> _known = new();
+
+    /// <summary>Whether a definition that is known is the built-in one, and not a user's of the same version.</summary>
+    private readonly ConditionalWeakTable<SagaDefinition, StrongBox<bool>> _isBuiltIn = [];
+
+    /// <summary>Whether all nodes can read what 0.8.0 has added to definitions and logs.</summary>
+    public bool IsUpgraded => catalog.Current?.AllNodesKnow(NodeRow.FormatOf080) == true;
 
     /// <summary>Validates and stores a definition. Storing the same definition again succeeds.</summary>
     public async Task<SagaDefinitionAnswer> PutAsync(
@@ -57,18 +66,46 @@ internal sealed class SagaDefinitions(
                     $"the definition has {json.Length} bytes; the limit is {SagaLimits.MaxDocumentBytes}"
                 )
             );
-        var definition = SagaDefinitionJson.Read(name, version, json.Span, out var problems);
-        if (definition is not null)
-            problems = [.. services.FindProblems(definition)];
-        if (definition is null || problems.Count > 0)
+        var draft = SagaDraft.Read(name, version, json.Span, out var problems);
+        if (draft is not null)
+            problems = [.. services.FindProblems(draft.Definition)];
+        if (draft is null || problems.Count > 0)
+            return SagaDefinitionAnswer.Failed(Unusable(problems));
+        var answer = await PutNewAsync(draft, stamp, budget, cancellationToken);
+        if (answer.Failure is not { Code: ErrorCode.SagaDefinitionExists or ErrorCode.InvalidRequest })
+            return answer;
+
+        // What an earlier release has stored can be stored again, though it has other defaults, or would be refused.
+        var there = await ReadAsync(name, version, budget.Left, cancellationToken);
+        if (there.Definition is { } found)
+            return draft.Repeats(found.Hash) ? there : answer;
+        return there.Failure!.Code == ErrorCode.SagaDefinitionNotFound ? answer : there;
+    }
+
+    private async Task<SagaDefinitionAnswer> PutNewAsync(
+        SagaDraft draft,
+        IdempotencyStamp? stamp,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        List<string> problems = [.. draft.Definition.FindUnreachable(), .. draft.Definition.FindUnsupportedPaths()];
+        if (problems.Count > 0)
             return SagaDefinitionAnswer.Failed(Unusable(problems));
 
-        // What an earlier version has stored can be stored again.
-        problems = [.. definition.FindUnreachable(), .. definition.FindUnsupportedPaths()];
-        return
-            problems.Count > 0 && (await ReadAsync(name, version, budget.Left, cancellationToken)).Failure is { } absent
-            ? SagaDefinitionAnswer.Failed(absent.Code == ErrorCode.SagaDefinitionNotFound ? Unusable(problems) : absent)
-            : await PutAsync(definition, stamp, budget.Left, cancellationToken);
+        // A definition keeps its format for ever, so an outdated view of the nodes must not choose it.
+        if (!IsUpgraded)
+            await catalog.TryRefreshAsync(budget.Left / 2, cancellationToken);
+        if (catalog.Current is not { Catalog.IsFresh: false })
+            return SagaDefinitionAnswer.Failed(SagaRows.NotCreated(SystemKeyspaces.Sagas));
+        return draft.ToStore(IsUpgraded, out var newMembers) is { } definition
+            ? await PutAsync(definition, stamp, budget.Left, cancellationToken)
+            : SagaDefinitionAnswer.Failed(
+                Failure.NotApplied(
+                    ErrorCode.InvalidRequest,
+                    $"the definition needs release 0.8.0 on all nodes, because of {string.Join("; ", newMembers)}"
+                )
+            );
     }
 
     /// <summary>Stores a valid definition. Storing the same definition again succeeds.</summary>
@@ -156,6 +193,36 @@ internal sealed class SagaDefinitions(
             _known.Clear();
         return (null, _known[(name, version)] = services.ToRunnable(definition));
     }
+
+    /// <summary>Returns the definition with which a start begins its saga.</summary>
+    public async Task<(Failure? Failure, SagaDefinition? Definition)> FindAsync(
+        SagaStart start,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        if (start.Version is not { } version)
+            return await FindNewestAsync(start.Definition, timeout, cancellationToken);
+        var budget = new TimeBudget(time, timeout);
+
+        // A user of an earlier release may have stored a definition under the number of the later version.
+        if (
+            start.PrefersLaterBuiltIn
+            && builtIn.FirstOrDefault(own => own.Name == start.Definition && own.Version > version) is { } later
+        )
+        {
+            var found = await FindAsync(later.Name, later.Version, timeout, cancellationToken);
+            if (found.Definition is null || IsSame(found.Definition, later))
+                return found;
+        }
+
+        return await FindAsync(start.Definition, version, budget.Left, cancellationToken);
+    }
+
+    private bool IsSame(SagaDefinition known, SagaDefinition own) =>
+        _isBuiltIn
+            .GetValue(known, _ => new(SagaDefinitionJson.Encode(known).SequenceEqual(SagaDefinitionJson.Encode(own))))
+            .Value;
 
     /// <summary>Returns the newest version of a definition that can be run.</summary>
     public async Task<(Failure? Failure, SagaDefinition? Definition)> FindNewestAsync(

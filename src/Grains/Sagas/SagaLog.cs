@@ -40,7 +40,8 @@ internal sealed class SagaLog(
             return new SagaLogRead(failure, null, []);
         if (SagaJson.Decode(log[0].Span) is not SagaEvent.Started started)
             throw new InvalidDataException($"the log of saga {id} does not begin with its start");
-        var found = await definitions.FindAsync(started.Definition, started.Version, budget.Left, cancellationToken);
+        var version = SagaMove.FindVersion(log) ?? started.Version;
+        var found = await definitions.FindAsync(started.Definition, version, budget.Left, cancellationToken);
         return found.Failure is { } missing
             ? new SagaLogRead(
                 missing.Code == ErrorCode.SagaDefinitionNotFound

@@ -121,7 +121,7 @@ internal sealed class SagaOutbox(
             : await definitions.FindNewestAsync(start.Definition, budget.Left, CancellationToken.None);
         Require(failure);
         var input = JsonElement.Parse(start.Input.Span);
-        return done => SagaProposal.Start(start.Id, definition!, isVersionFixed: false, input, start.TraceParent, done);
+        return done => SagaProposal.Start(start.Id, definition!, input, start.TraceParent, done);
     }
 
     /// <summary>

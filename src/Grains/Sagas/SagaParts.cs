@@ -32,6 +32,7 @@ internal static class SagaParts
         services.AddPart<SagaCensus>();
         services.AddJob<SagaBackfill>();
         services.AddJob<SagaSweep>();
+        services.AddSingleton<MissingPaths>();
         services.AddPart<BuiltInSagas>();
     }
 }

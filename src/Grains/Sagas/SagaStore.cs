@@ -47,6 +47,7 @@ internal sealed class SagaStore(
         start = start with
         {
             TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C } activity ? activity.Id : null,
+            IsSameOnAnyVersion = true,
         };
         return await RepeatAsync(
             start.Id,
@@ -94,6 +95,8 @@ internal sealed class SagaStore(
             return SagaAnswer.Failed(invalid);
         if (!SagaId.IsValid(id))
             return SagaAnswer.Failed(NotFound(id));
+        if (command.Kind == SagaCommandKind.Move && !definitions.IsUpgraded)
+            return SagaAnswer.Failed(Invalid("moving a saga needs release 0.8.0 on all nodes"));
         Task<SagaAnswer> Ask(ISagaGrain grain, TimeSpan left) => grain.ActAsync(command, idempotency, left);
 
         // A late copy of another command could undo what a person has asked for since.
@@ -165,8 +168,8 @@ internal sealed class SagaStore(
 
     public bool Repeats(ReadOnlyMemory<byte> requested, StoredSagaDefinition existing) =>
         requested.Length <= SagaLimits.MaxDocumentBytes
-        && SagaDefinitionJson.Read(existing.Name, existing.Version, requested.Span, out _) is { } definition
-        && SagaDefinitionJson.HashOf(SagaDefinitionJson.Encode(definition)) == existing.Hash;
+        && SagaDraft.Read(existing.Name, existing.Version, requested.Span, out _) is { } draft
+        && draft.Repeats(existing.Hash);
 
     public Task<SagaDefinitionAnswer> FindDefinitionAsync(
         string name,
@@ -223,6 +226,8 @@ internal sealed class SagaStore(
     {
         if (command.Kind == SagaCommandKind.Signal && !SagaDefinition.IsName(command.Target, SagaLimits.MaxNameLength))
             return Invalid($"a signal's name is 1 to {SagaLimits.MaxNameLength} of A-Z a-z 0-9 . _ -");
+        if (command is { Kind: SagaCommandKind.Move, Version: < 1 })
+            return Invalid("a move needs a version, which is a whole number from 1");
         if (command.Reason.Length > SagaLimits.MaxReasonLength || command.Actor.Length > SagaLimits.MaxReasonLength)
             return Invalid($"actor and reason have at most {SagaLimits.MaxReasonLength} characters");
         return CheckDocument(

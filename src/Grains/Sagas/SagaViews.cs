@@ -64,6 +64,7 @@ internal static class SagaViews
                 && !state.Signals.ContainsKey(signal)
                     ? signal
                     : null,
+            BeginsAt = state.TimerOf(step),
             Reason = step.Reason,
             Input = ToBytes(step.Input),
             Output = ToBytes(step.Output),

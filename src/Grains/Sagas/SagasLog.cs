@@ -57,7 +57,7 @@ internal static partial class SagasLog
         1606,
         LogLevel.Error,
         "could not store the built-in saga definition {Name} version {Version}: {Reason} (run the same release "
-            + "on all nodes)"
+            + "on all nodes; if you stored that version yourself, orders keep the earlier one)"
     )]
     public static partial void NotStored(ILogger logger, string name, int version, string reason);
 
@@ -67,6 +67,21 @@ internal static partial class SagasLog
         "saga definition {Name} version {Version} has a path that gives no value; store a new version: {Problem}"
     )]
     public static partial void UnsupportedPath(ILogger logger, string name, int version, string problem);
+
+    [LoggerMessage(
+        1640,
+        LogLevel.Warning,
+        "saga definition {Name} version {Version}, step {Step}: {Path} found nothing in saga {Saga}, and was sent as "
+            + "null. Store a new version that corrects the path, or ends it with ? if the value may be absent"
+    )]
+    public static partial void MissingPath(
+        ILogger logger,
+        string name,
+        int version,
+        string step,
+        string path,
+        string saga
+    );
 
     [LoggerMessage(
         1607,

@@ -26,6 +26,9 @@ public enum SagaCommandKind : byte
 
     /// <summary>Treat a step as undone.</summary>
     MarkUndone,
+
+    /// <summary>Continue with a later version of the definition.</summary>
+    Move,
 }
 
 /// <summary>A command on a saga.</summary>
@@ -46,4 +49,9 @@ public sealed record SagaCommand(
     [property: Id(2)] string Actor,
     [property: Id(3)] string Reason,
     [property: Id(4)] ReadOnlyMemory<byte> Payload
-);
+)
+{
+    /// <summary>The version for <see cref="SagaCommandKind.Move"/>; otherwise 0.</summary>
+    [Id(5)]
+    public int Version { get; init; }
+}

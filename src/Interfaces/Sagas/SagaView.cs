@@ -117,7 +117,7 @@ public sealed record SagaStepView
     [Id(1)]
     public required string Kind { get; init; }
 
-    /// <summary><c>notStarted scheduled completed rejected skipped undoing undone</c>.</summary>
+    /// <summary><c>notStarted scheduled completed rejected skipped undoing undone leftOut failed</c>.</summary>
     [Id(2)]
     public required string Status { get; init; }
 
@@ -148,4 +148,8 @@ public sealed record SagaStepView
     /// <summary>The output of the service, JSON; empty for none.</summary>
     [Id(9)]
     public ReadOnlyMemory<byte> Output { get; init; }
+
+    /// <summary>When its timer ends; null unless the saga waits for that.</summary>
+    [Id(10)]
+    public DateTimeOffset? BeginsAt { get; init; }
 }

@@ -14,6 +14,8 @@ internal sealed class NodeSagas(NodeAccess node) : ISagaBackend
 {
     private ISagaStore Store => node.Get<ISagaStore>();
 
+    public SagaVersions Versions { get; } = new();
+
     public Task DefineAsync(string definition, int version, byte[] json, CancellationToken cancellationToken) =>
         AskAsync(
             "saga.define",
@@ -23,7 +25,7 @@ internal sealed class NodeSagas(NodeAccess node) : ISagaBackend
 
     public Task<Saga> StartAsync(string definition, string id, byte[] input, CancellationToken cancellationToken)
     {
-        var start = new SagaStart(id, definition, Version: null, input is [] ? "null"u8.ToArray() : input);
+        var start = new SagaStart(id, definition, Versions.Find(definition), input is [] ? "null"u8.ToArray() : input);
         return AskAboutAsync("saga.start", left => Store.StartAsync(start, left, cancellationToken), cancellationToken);
     }
 
@@ -67,7 +69,10 @@ internal sealed class NodeSagas(NodeAccess node) : ISagaBackend
             action.Name.Replace("-", "", StringComparison.Ordinal),
             ignoreCase: true
         );
-        var command = new SagaCommand(kind, action.Target, SagaRequest.UnnamedActor, action.Reason ?? "", action.Json);
+        var command = new SagaCommand(kind, action.Target, SagaRequest.UnnamedActor, action.Reason ?? "", action.Json)
+        {
+            Version = action.Version,
+        };
         return AskAboutAsync(
             $"saga.{action.Name}",
             left => Store.ActAsync(id, command, idempotency: null, left, cancellationToken),

@@ -235,6 +235,7 @@ public sealed class OrderServicesTests(OrderCluster cluster)
         var definitions = new SagaDefinitions(
             cluster.Nodes.Service<SagaRows>(0),
             cluster.Nodes.Keys(0),
+            cluster.Nodes.Service<Engine.Routing.CatalogCache>(0),
             cluster.Nodes.Service<SagaServiceRegistry>(0),
             builtIn,
             TimeProvider.System,

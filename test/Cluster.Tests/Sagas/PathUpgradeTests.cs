@@ -32,6 +32,27 @@ public sealed class PathUpgradeTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         Assert.Equal("""{"sku":null}""", await FinishAsync("wild"));
     }
 
+    [Fact]
+    public async Task An_unchanged_definition_of_an_earlier_release_keeps_its_null_until_the_saga_moves()
+    {
+        const string Absent = "$.input.absent";
+        await StoreAsEarlierAsync("kept", Absent);
+
+        var again = await PutAsync("kept", Absent);
+        await StartAsync("kept", "kept");
+        await StartAsync("moved", "kept");
+        await _client.DefineAsync("kept", Encoding.UTF8.GetString(DefinitionWith(Absent)), version: 2);
+        var move = new SagaCommand(SagaCommandKind.Move, null, "tester", "because", default) { Version = 2 };
+        Assert.Null((await _cluster.Sagas(1).ActAsync("moved", move, null, GrainDbCluster.Timeout, Token)).Failure);
+        Assert.Null((await _client.ActAsync(0, "moved", SagaCommandKind.Signal, "go")).Failure);
+
+        Assert.True(again is { Failure: null, IsNew: false });
+        Assert.True(_cluster.Sagas(0).Repeats(DefinitionWith(Absent), again.Definition!));
+        Assert.Equal(ErrorCode.SagaDefinitionExists, (await PutAsync("kept", "$.id")).Failure!.Code);
+        Assert.Equal("""{"sku":null}""", await FinishAsync("kept"));
+        Assert.Equal(2, (await _client.UntilAsync(2, "moved", "stuckForward")).Summary.Version);
+    }
+
     private static byte[] DefinitionWith(string path) =>
         Encoding.UTF8.GetBytes(
             $$"""

@@ -72,6 +72,7 @@ public sealed class SagaDefinitionJsonTests
         """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","input":"\ud800"}]}""",
         "surrogate"
     )]
+    [InlineData("""{"steps":[],"format":1}""", "format is 1")]
     [InlineData("{}", "0 steps")]
     [InlineData("null", "0 steps")]
     [InlineData("[", "$")]
@@ -127,5 +128,5 @@ public sealed class SagaDefinitionJsonTests
     }
 
     private static SagaDefinition? Read(string json, out IReadOnlyList<string> problems) =>
-        SagaDefinitionJson.Read("made", 1, Encoding.UTF8.GetBytes(json), out problems);
+        SagaDraft.Read("made", 1, Encoding.UTF8.GetBytes(json), out problems)?.Definition;
 }

@@ -441,14 +441,7 @@ public sealed class SagaDriverTests
         where T : SagaEffect => Assert.IsType<T>(driver.Next(Now)[0]);
 
     private SagaProposal Start(int input) =>
-        SagaProposal.Start(
-            "s",
-            Definition,
-            isVersionFixed: true,
-            JsonSerializer.SerializeToElement(input),
-            null,
-            _verdicts.Add
-        );
+        SagaProposal.Start("s", Definition, JsonSerializer.SerializeToElement(input), null, _verdicts.Add);
 
     private SagaDriver Loaded(SagaDriver driver)
     {

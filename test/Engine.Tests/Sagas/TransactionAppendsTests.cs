@@ -18,7 +18,7 @@ public sealed class TransactionAppendsTests
     )!;
 
     private static readonly Request Start = done =>
-        SagaProposal.Start("s", Definition, isVersionFixed: false, JsonElement.Parse("1"), null, done);
+        SagaProposal.Start("s", Definition, JsonElement.Parse("1"), null, done);
 
     private static readonly Request Cancel = done => SagaProposal.Cancel("ada", "too late", null, done);
 

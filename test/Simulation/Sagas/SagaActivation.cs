@@ -152,7 +152,7 @@ internal sealed class SagaActivation
         if (rows is null)
             _driver.LoadFailed(Now);
         else
-            _driver.Loaded(rows.Count == 0 ? null : _profile.Definition, rows);
+            _driver.Loaded(rows.Count == 0 ? null : _profile.DefinitionAfter(rows), rows);
     }
 
     private void Call(SagaAction.Call call)

@@ -13,6 +13,7 @@ namespace GrainDb.Simulation.Sagas;
 /// <param name="Interventions">What people did.</param>
 /// <param name="Waits">Calls that waited for their turns.</param>
 /// <param name="Commits">Transactions that have appended to the log.</param>
+/// <param name="Moves">Moves to a later version.</param>
 internal sealed record SagaRunResult(
     int Seed,
     IReadOnlyList<string> Violations,
@@ -21,7 +22,8 @@ internal sealed record SagaRunResult(
     int Undos,
     int Interventions,
     int Waits,
-    int Commits
+    int Commits,
+    int Moves
 );
 
 /// <summary>
@@ -57,6 +59,8 @@ internal sealed class SagaRun
     {
         _world = world;
         _profile = SagaProfile.Draw(world.NewRandom("profile"));
+        if (world.NewRandom("format") is var format && format.Next(2) == 0)
+            _profile = _profile.WithLaterFormat(format);
         _random = world.NewRandom("people");
         _log = new SimulatedSagaLog(world, _profile);
         _services = new SimulatedServices(world, _profile);
@@ -86,7 +90,8 @@ internal sealed class SagaRun
             rows.OfType<SagaEvent.UndoCompleted>().Count(),
             run._interventions,
             run._limiter.Waits,
-            run._commits?.Count ?? 0
+            run._commits?.Count ?? 0,
+            rows.OfType<SagaEvent.Moved>().Count()
         );
     }
 
@@ -97,6 +102,7 @@ internal sealed class SagaRun
         Supervise();
         Crash();
         Interfere();
+        Move();
         _world.RunUntil(() => false, Trouble);
         _isCalm = _log.IsCalm = _services.IsCalm = _limiter.IsCalm = true;
         if (!_world.RunUntil(HasEnded, EndWithin) && _world.Failures.Count == 0)
@@ -115,24 +121,16 @@ internal sealed class SagaRun
     private void Start() =>
         Request(
             mayCommit: true,
-                done =>
-                    SagaProposal.Start(
-                        Id,
-                        _profile.Definition,
-                        isVersionFixed: true,
-                        JsonSerializer.SerializeToElement(1),
-                        null,
-                        done
-                    ),
-                TimeSpan.FromMilliseconds(200),
-                verdict =>
-                {
-                    if (verdict is SagaVerdict.Refused refused)
-                        _world.Fail($"the start is refused: {refused.Why.Detail}");
-                    if (verdict is null)
-                        _world.Schedule(TimeSpan.FromMilliseconds(50), null, Start);
-                }
-            );
+            done => SagaProposal.Start(Id, _profile.Definition, JsonSerializer.SerializeToElement(1), null, done),
+            TimeSpan.FromMilliseconds(200),
+            verdict =>
+            {
+                if (verdict is SagaVerdict.Refused refused)
+                    _world.Fail($"the start is refused: {refused.Why.Detail}");
+                if (verdict is null)
+                    _world.Schedule(TimeSpan.FromMilliseconds(50), null, Start);
+            }
+        );
 
     private void Request(
         bool mayCommit,
@@ -238,17 +236,25 @@ internal sealed class SagaRun
                 Interfere();
         });
 
+    private void Move()
+    {
+        foreach (var later in _profile.Later)
+            _world.Schedule(TimeSpan.FromMilliseconds(_random.Next(1_500)), null, () =>
+                Ask(done => SagaProposal.Move(later, "person", "because", null, done), null)
+            );
+    }
+
     private void Ask(Func<Action<SagaVerdict>, SagaProposal> make, string? signal, bool mayCommit = false) =>
         Request(mayCommit, make, TimeSpan.FromMilliseconds(100), verdict =>
-            {
-                _interventions++;
-                if (signal is null || !signal.StartsWith("once", StringComparison.Ordinal))
-                    return;
-                if (verdict is SagaVerdict.Row or SagaVerdict.Already)
-                    _saidDone.Add(signal);
-                else
-                    _saidNever.Add(signal);
-            });
+        {
+            _interventions++;
+            if (signal is null || !signal.StartsWith("once", StringComparison.Ordinal))
+                return;
+            if (verdict is SagaVerdict.Row or SagaVerdict.Already)
+                _saidDone.Add(signal);
+            else
+                _saidNever.Add(signal);
+        });
 
     /// <summary>
     /// Where it is stuck, a person takes the step for undone, or for done; now and then one loses patience with a step
@@ -291,25 +297,21 @@ internal sealed class SagaRun
             _world.Fail($"the log goes on after the end, or ends twice: {string.Join(", ", log.TakeLast(6))}");
         if (!_limiter.IsEmpty)
             _world.Fail("the saga has ended, and still has a permit");
-        var state = SagaState.Of(_profile.Definition, log);
+        var definition = _profile.DefinitionAfter(_log.Rows);
+        var state = SagaState.Of(definition, log);
+        JudgeTimers(definition, log);
         foreach (var step in state.Steps)
         {
             var effects = _services.EffectsOf(step.Step.Name);
             if (effects > 1)
                 _world.Fail($"{step.Step.Name} has {effects} effects");
             if (_byHand.Contains(step.Step.Name))
-                JudgeByHand(log, step.Step.Name, effects);
-            else if ((state.End == SagaStatus.Completed) != (effects == 1))
+                JudgeByHand(log, step.Step, effects);
+            else if (MustHaveEffect(state, step) is { } must && must != (effects == 1))
                 _world.Fail($"it is {state.End}, and {step.Step.Name} has {effects} effects: {string.Join(", ", log)}");
         }
 
-        var undone = log.OfType<SagaEvent.UndoScheduled>()
-            .Select(row =>
-                _profile
-                    .Definition.GroupOf(_profile.Definition.Steps.ToList().FindIndex(step => step.Name == row.Step))
-                    .First
-            )
-            .ToList();
+        var undone = log.OfType<SagaEvent.UndoScheduled>().Select(row => GroupOf(definition, row.Step)).ToList();
         if (!undone.SequenceEqual(undone.OrderDescending()))
             _world.Fail("steps are undone in another order than the reverse");
         if (log.Exists(row => row is SagaEvent.PivotPassed) && undone.Count > 0)
@@ -322,12 +324,50 @@ internal sealed class SagaRun
             _world.Fail($"{signal} was said to be certainly not there, and is");
     }
 
+    private static int GroupOf(SagaDefinition definition, string step) =>
+        definition.GroupOf(definition.Steps.ToList().FindIndex(each => each.Name == step)).First;
+
+    /// <returns>Null if the step may have an effect or none.</returns>
+    private static bool? MustHaveEffect(SagaState ended, SagaStepState step)
+    {
+        // The saga's input is 1.
+        if (step.Step.Condition?.Is.GetInt32() == 0 || step.Status == SagaStepStatus.Rejected)
+            return false;
+        if (ended.End == SagaStatus.Completed)
+            return step is { Step.IsOptional: true, Status: SagaStepStatus.Failed } ? null : true;
+        return step.Step.NeedsUndo ? false : null;
+    }
+
+    /// <summary>Without its signal, a step begins no earlier than its timer says.</summary>
+    private void JudgeTimers(SagaDefinition definition, List<SagaEvent> log)
+    {
+        foreach (var (index, row) in log.Index())
+        {
+            if (
+                row is not SagaEvent.StepScheduled scheduled
+                || definition.Steps.First(step => step.Name == scheduled.Step) is not { After: { } after } timed
+                || log.Take(index).OfType<SagaEvent.SignalReceived>().Any(signal => signal.Name == timed.WaitFor)
+            )
+                continue;
+            var group = GroupOf(definition, timed.Name);
+            var earlier = log.Take(index)
+                .Where(before =>
+                    before is SagaEvent.StepCompleted completed
+                        ? GroupOf(definition, completed.Step) < group
+                        : before is SagaEvent.Started && group == 0
+                );
+            if (earlier.Any(before => row.At < before.At + after))
+                _world.Fail($"{timed.Name} begins before its timer has ended");
+        }
+    }
+
     /// <summary>
     /// After a person's word no call acts any more: what was there when it was said stays as it is, nothing is added.
     /// What was taken for done is undone on the way back as if it were.
     /// </summary>
-    private void JudgeByHand(List<SagaEvent> log, string step, int effects)
+    private void JudgeByHand(List<SagaEvent> log, SagaStep judged, int effects)
     {
+        var step = judged.Name;
         var settled = log.OfType<SagaEvent.Operator>()
             .LastOrDefault(row =>
                 row.Step == step && row.Action is SagaOperatorAction.MarkUndone or SagaOperatorAction.Skip
@@ -337,7 +377,12 @@ internal sealed class SagaRun
         var isUndone =
             log.OfType<SagaEvent.UndoCompleted>().Any(row => row.Step == step)
             || log.OfType<SagaEvent.Ended>().Any(row => row.Status == SagaStatus.Compensated);
-        if (settled.Action == SagaOperatorAction.Skip && isUndone && !_services.WasMarkedUndone(step))
+        if (
+            settled.Action == SagaOperatorAction.Skip
+            && isUndone
+            && judged.NeedsUndo
+            && !_services.WasMarkedUndone(step)
+        )
         {
             if (effects != 0)
                 _world.Fail(

@@ -27,7 +27,7 @@ internal sealed class SimulatedCommits(World world, SagaProfile profile, Simulat
             }
 
             var events = rows.Select(row => SagaJson.Decode(row.Span));
-            var state = rows.Count == 0 ? null : SagaState.Of(profile.Definition, events);
+            var state = rows.Count == 0 ? null : SagaState.Of(profile.DefinitionAfter(rows), events);
             var (batches, refusal) = TransactionAppends.Form(SagaRun.Id, state, log.FailedOverAt, now, [request]);
             if (refusal is not null)
                 done(new SagaVerdict.Refused(refusal));

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using GrainDb.Engine.Sagas;
 using GrainDb.Simulation.Core;
 
@@ -15,6 +16,7 @@ internal sealed class SimulatedServices(World world, SagaProfile profile)
     private readonly Dictionary<string, int> _balance = [];
     private readonly Dictionary<string, int> _settled = [];
     private readonly HashSet<string> _markedUndone = [];
+    private string? _cause;
 
     /// <summary>Whether people have mended what makes compensations fail.</summary>
     public bool IsMended { get; set; }
@@ -28,6 +30,16 @@ internal sealed class SimulatedServices(World world, SagaProfile profile)
     /// <summary>Sends a call; the answer comes, if it comes, by <paramref name="answer"/>.</summary>
     public void Send(SagaCall call, SagaStepKind kind, Action<SagaCallResult> answer)
     {
+        if (call.Input.ValueKind == JsonValueKind.Null)
+            world.Fail($"{call.Step} gets null for a path that finds nothing");
+        if (call is { IsUndo: true, KeepsDetails: true })
+        {
+            var cause = JsonSerializer.Serialize(call.Cause, SagaJson.Options);
+            _cause ??= cause;
+            if (call.Cause is null || cause != _cause)
+                world.Fail($"the undo of {call.Step} has the cause {cause}, and the first undo had {_cause}");
+        }
+
         var copies = !IsCalm && _random.Next(10) == 0 ? 2 : 1;
         for (var copy = 0; copy < copies; copy++)
             world.Schedule(Delay(), null, () => Arrive(call, kind, answer));

@@ -100,6 +100,25 @@ public sealed class SagaVerbTests(CliCluster fixture)
     }
 
     [Fact]
+    public async Task A_saga_is_started_on_an_earlier_version_and_moved_to_the_later()
+    {
+        var misspelled = Ship.Replace("parcels", "parcel", StringComparison.Ordinal);
+        await _user.Piping(misspelled).SucceedsAsync("saga", "define", "moved", "1", "-");
+        await _user.Piping(Ship).SucceedsAsync("saga", "define", "moved", "2", "-");
+
+        var started = await _user
+            .Piping(Parcel(1))
+            .SucceedsAsync("saga", "start", "moved", "--id", "moved", "--definition-version", "1");
+        await _user.SucceedsAsync("saga", "move", "moved", "2", "--reason", "misspelled");
+
+        Assert.Contains("'$.input.parcel[0]' finds nothing", started.Lines[0], StringComparison.Ordinal);
+        Assert.True((await fixture.Client.Sagas.WaitAsync("moved", Token)).IsCompleted);
+        Assert.Contains((await _user.SucceedsAsync("saga", "show", "moved", "--history")).Lines, line =>
+            line.Contains("to version 2 by unnamed", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
     public async Task A_signal_without_effect_gets_a_warning()
     {
         var definition = Broken.Replace("$.signals.go", "$.signals.read.only[0]", StringComparison.Ordinal);

@@ -5,6 +5,9 @@ namespace GrainDb.Client.Core.Backend;
 /// <summary>The calls of <see cref="SagaClient"/>. Definitions, inputs and outputs are JSON; empty for none.</summary>
 internal interface ISagaBackend
 {
+    /// <summary>The versions that starts get.</summary>
+    SagaVersions Versions { get; }
+
     Task DefineAsync(string definition, int version, byte[] json, CancellationToken cancellationToken);
 
     Task<Saga> StartAsync(string definition, string id, byte[] input, CancellationToken cancellationToken);
@@ -29,6 +32,10 @@ internal interface ISagaBackend
 internal sealed record SagaAction(string Name, string? Target = null, string? Reason = null, byte[]? Json = null)
 {
     public const string Signal = "signal";
+    public const string Move = "move";
+
+    /// <summary>The version for <see cref="Move"/>; otherwise 0.</summary>
+    public int Version { get; init; }
 }
 
 /// <summary>A page of sagas.</summary>

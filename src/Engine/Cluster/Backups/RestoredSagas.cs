@@ -78,7 +78,8 @@ internal sealed class RestoredSagas(Timestamp at, Timestamp now)
             && _log[^1] is not (SagaEvent.Ended or SagaEvent.Operator { Action: SagaOperatorAction.Close })
         )
         {
-            var definition = _definitions.GetValueOrDefault((started.Definition, started.Version))
+            var version = _log.OfType<SagaEvent.Moved>().LastOrDefault()?.Version ?? started.Version;
+            var definition = _definitions.GetValueOrDefault((started.Definition, version))
                 ?? throw new InvalidDataException(
                     $"saga {started.Id} has a definition that this version of the program cannot read"
                 );

@@ -31,7 +31,7 @@ internal static class HttpAnswer
                 $"answered {number} with more than {SagaLimits.MaxDocumentBytes} bytes"
             ),
             >= 200 and < 300 => Completed(number, body),
-            422 => new SagaCallResult(SagaCallStatus.Rejected, default, Reason(number, body)),
+            422 => new SagaCallResult(SagaCallStatus.Rejected, Details(body), Reason(number, body)),
             429 or 503 => new SagaCallResult(SagaCallStatus.Transient, default, Reason(number, body)),
             408 or 409 or >= 500 => new SagaCallResult(SagaCallStatus.Unknown, default, Reason(number, body))
             {
@@ -63,6 +63,19 @@ internal static class HttpAnswer
         catch (JsonException exception)
         {
             return Bug($"answered {number} with a body that is not JSON: {exception.Message}");
+        }
+    }
+
+    /// <summary>A rejection needs no body, and stays a rejection if its body is not JSON.</summary>
+    private static JsonElement Details(ReadOnlySpan<byte> body)
+    {
+        try
+        {
+            return body.IsEmpty ? default : JsonElement.Parse(body);
+        }
+        catch (JsonException)
+        {
+            return default;
         }
     }
 

@@ -78,7 +78,8 @@ internal sealed class HttpSagaService(
                     call.Step,
                     call.Action,
                     call.Input,
-                    call.SendsOutput ? call.Output : default
+                    call.SendsOutput ? call.Output : default,
+                    call.Cause
                 ),
                 SagaJson.Options
             )
@@ -156,5 +157,12 @@ internal sealed class HttpSagaService(
         return length == Enough ? ([], true) : (buffer[..length].ToArray(), false);
     }
 
-    private sealed record HttpCallBody(string Saga, string Step, string Action, JsonElement Input, JsonElement Output);
+    private sealed record HttpCallBody(
+        string Saga,
+        string Step,
+        string Action,
+        JsonElement Input,
+        JsonElement Output,
+        SagaCause? Cause
+    );
 }

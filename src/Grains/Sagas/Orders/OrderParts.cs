@@ -11,7 +11,10 @@ internal static class OrderParts
         services.AddSingleton<ISagaService, InventoryService>();
         services.AddSingleton<ISagaService, PaymentService>();
         services.AddSingleton<ISagaService, ShippingService>();
+
+        // The newest first, so that a start on a new database never finds only the earlier version.
         services.AddSingleton(ProcessOrder.Definition);
+        services.AddSingleton(ProcessOrder.First);
         services.AddSingleton<IOrderStore, OrderStore>();
     }
 }

@@ -16,7 +16,8 @@ internal static class ProcessOrder
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(10);
 
-    public static SagaDefinition Definition { get; } =
+    /// <summary>Releases up to 0.7.0 store this version too, so it must never change.</summary>
+    public static SagaDefinition First { get; } =
         new(
             DefinitionName,
             Version: 1,
@@ -49,6 +50,17 @@ internal static class ProcessOrder
             Deadline: null
         );
 
+    /// <summary>
+    /// The version of new orders. It outlasts an outage. It has the first format, so it can be stored and run during
+    /// an upgrade; its services refuse a missing value themselves.
+    /// </summary>
+    public static SagaDefinition Definition { get; } =
+        First with
+        {
+            Version = 2,
+            Steps = [.. First.Steps.Select(step => step with { Retry = SagaRetry.Default })],
+        };
+
     private static SagaStep Step(
         string name,
         string service,
@@ -65,7 +77,7 @@ internal static class ProcessOrder
             kind,
             Group: null,
             StepTimeout,
-            SagaRetry.Default,
+            SagaRetry.FirstDefault,
             WaitFor: null,
             JsonSerializer.Deserialize<JsonElement>(input)
         );
