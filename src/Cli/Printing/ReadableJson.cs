@@ -6,12 +6,29 @@ namespace GrainDb.Cli.Printing;
 
 /// <summary>
 /// Shows JSON to people: visible characters as they are, and invisible ones as escapes. It stays the same document.
-/// The console does the same in <c>json.js</c>, and <c>test/Console/cases/shared.json</c> holds both to it.
+/// The console does the same in <c>invisible.js</c>, and <c>test/Console/cases/shared.json</c> holds both to it.
 /// </summary>
 internal static partial class ReadableJson
 {
     /// <summary>That of a surrogate pair.</summary>
     public const int LongestEscape = 12;
+
+    /// <summary>A letter or mark of the scripts that use joiners: from Arabic to Sinhala, and three of Asia.</summary>
+    private const string Joining = @"[\u0600-\u0DFF\u1000-\u109F\u1780-\u18AF-[^\p{L}\p{M}]]";
+    private const string Emoji =
+        @"(?:[\p{S}\u203C\u2049\u2139\u3030\u303D-[\x00-\xA8]]|[\uD83C-\uD83E][\uDC00-\uDFFF])";
+    private const string Ideograph = @"(?:[\u3400-\u9FFF\uF900-\uFAFF]|[\uD840-\uD8BF][\uDC00-\uDFFF])";
+    private const string Tag = @"(?:\uDB40[\uDC30-\uDC7F])";
+
+    /// <summary>An invisible character that shapes the word or the emoji in which it stands.</summary>
+    [GeneratedRegex(
+        $@"\G(?:(?<={Joining})[\u200C\u200D](?:(?={Joining})|(?<=\p{{M}}.))"
+            + $@"|(?<={Emoji}\uFE0F?)\u200D(?={Emoji})|(?<={Emoji})[\uFE0E\uFE0F]|(?<=[0-9#*])\uFE0F(?=\u20E3)"
+            + $@"|(?<={Ideograph})(?:[\uFE00-\uFE02]|\uDB40[\uDD00-\uDDEF])|(?<=\uD83C\uDFF4{Tag}{{0,6}}){Tag})",
+        RegexOptions.None,
+        Timeout.Infinite
+    )]
+    private static partial Regex Shaping { get; }
 
     /// <summary>Also matches an escaped backslash, so that the text after it is not taken for an escape.</summary>
     [GeneratedRegex(
@@ -24,25 +41,28 @@ internal static partial class ReadableJson
     /// <summary>Answers about sagas have invisible characters as they are, also if they were sent as escapes.</summary>
     public static string Of(string json)
     {
+        var (plain, at) = (Escapes.Replace(json, escape => Unescape(escape.Value)), 0);
         var shown = new StringBuilder(json.Length);
-        foreach (var character in Escapes.Replace(json, escape => Unescape(escape.Value)).EnumerateRunes())
+        foreach (var character in plain.EnumerateRunes())
         {
             var text = character.ToString();
-            if (character.Value <= '~' || IsVisible(character))
+            if (character.Value <= '~' || IsVisible(character) || Shaping.IsMatch(plain, at))
                 shown.Append(text);
             else
                 shown.AppendJoin("", text.Select(unit => $@"\u{(int)unit:X4}"));
+            at += text.Length;
         }
 
         return shown.ToString();
     }
 
+    /// <summary>Also gives invisible characters, because their neighbours decide how they are shown.</summary>
     private static string Unescape(string escape) =>
         Regex.Unescape(escape) switch
         {
             "\"" => "\\\"",
             @"\" => @"\\",
-            var text => Rune.TryGetRuneAt(text, 0, out var character) && IsVisible(character) ? text : escape,
+            var text => Rune.TryGetRuneAt(text, 0, out var character) && !Rune.IsControl(character) ? text : escape,
         };
 
     private static bool IsVisible(Rune character) =>
