@@ -147,7 +147,11 @@ internal sealed class PlanVerb : Verb
             return;
         }
 
-        output.Line($"This would move {Sum(moves)}.");
+        // Nodes of 0.7.0 name no leaders.
+        var leaders = plan.Items("leaders").GroupBy(leader => $"from {leader.Text("from")} to {leader.Text("to")}");
+        output.Line($"This would move {(moves.Count == 0 ? "no data" : Sum(moves))}.");
+        foreach (var pair in leaders)
+            output.Line($"The lead of {Shown.Count(pair.Count(), "range")} would go {pair.Key}.");
         output.Line(
             addsNodes ? "To add a node, start it." : $"To carry it out: graindb plan --commit {plan.Text("id")}"
         );

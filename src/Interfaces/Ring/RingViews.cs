@@ -122,6 +122,13 @@ public sealed record PlannedMove(long Range, string? From, string? To, long? Key
 /// <param name="Bytes">Bytes, as far as they are known.</param>
 public sealed record PlannedPair(string? From, string? To, int Ranges, long Keys, long Bytes);
 
+/// <summary>A strong range to which a plan gives another preferred leader.</summary>
+/// <param name="Range">The range.</param>
+/// <param name="Keyspace">Its keyspace.</param>
+/// <param name="From">The node that should lead it now.</param>
+/// <param name="To">The node that should lead it afterwards.</param>
+public sealed record PlannedLeader(long Range, string Keyspace, string From, string To);
+
 /// <summary>The part of the hash space whose primary changes from one node to another.</summary>
 /// <param name="From">Old primary.</param>
 /// <param name="To">New primary.</param>
@@ -152,6 +159,9 @@ public sealed record RingPlanView(
 {
     /// <summary>The moves added up for each pair of nodes, most bytes first.</summary>
     public IReadOnlyList<PlannedPair> Pairs { get; init; } = [];
+
+    /// <summary>The ranges that get another leader, whether or not their replicas move.</summary>
+    public IReadOnlyList<PlannedLeader> Leaders { get; init; } = [];
 
     /// <summary>About how long the moves take, if clients do not slow them down.</summary>
     public double ForecastSeconds { get; init; }

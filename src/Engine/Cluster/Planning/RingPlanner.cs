@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ring;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 
@@ -69,6 +70,7 @@ internal static class RingPlanner
             ])
         )
         {
+            Leaders = [.. Leaders(snapshot, placement)],
             Refusal = RingPlans.WhyNotEmptied(snapshot, request.Remove, placement),
         };
         var pairs = view.Moves.GroupBy(
@@ -147,6 +149,19 @@ internal static class RingPlanner
                 planned.Size.Bytes
             );
     }
+
+    private static IEnumerable<PlannedLeader> Leaders(CatalogSnapshot snapshot, PlacementPlan placement) =>
+        placement
+            .Ranges.Where(planned =>
+                snapshot.FindKeyspace(planned.Range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong }
+            )
+            .Select(planned => new PlannedLeader(
+                planned.Range.Id.Value,
+                planned.Range.Keyspace,
+                planned.Range.Replicas[0].Node,
+                planned.Target[0]
+            ))
+            .Where(leader => leader.From != leader.To);
 
     /// <summary>Combines the regions. Each is a hash space of its own and counts by its weight.</summary>
     private static RingPlanFractions Combine(List<(double Weight, RingPlanFractions Fractions)> regions)
