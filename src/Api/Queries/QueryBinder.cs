@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
@@ -22,7 +23,7 @@ internal static class QueryBinder
         {
             Prefix = ReadKeyPart("prefix", body.Prefix, body.Prefix64),
             Suffix = ReadKeyPart("suffix", body.Suffix, base64: null),
-            Where = BytesOf(body.Where),
+            Where = ReadCondition(body),
             OrderBy = BytesOf(body.OrderBy),
             GroupBy = BytesOf(body.GroupBy),
             Sum = BytesOf(body.Sum),
@@ -72,6 +73,22 @@ internal static class QueryBinder
         return Utf8.IsValid(json)
             ? JsonBody.Parse(json is [] ? "{}"u8 : json, type)
             : throw BadInput.Request("The body is not UTF-8.");
+    }
+
+    private static byte[]? ReadCondition(QueryBody body)
+    {
+        if (body.Filter is null)
+            return BytesOf(body.Where);
+        if (body.Where is not null)
+            throw BadInput.Request("$.filter cannot be combined with where.");
+        try
+        {
+            return Encoding.UTF8.GetBytes(FilterParser.ToJson(body.Filter));
+        }
+        catch (FormatException wrong)
+        {
+            throw BadInput.Request(wrong.Message);
+        }
     }
 
     private static byte[]? BytesOf(JsonElement? member) =>

@@ -21,6 +21,9 @@ internal sealed record QueryBody
     [Description("At most 256 conditions in 24 levels."), Shapes(typeof(QueryCondition))]
     public JsonElement? Where { get; init; }
 
+    [Description("In place of where: the condition as a string, such as $.paid = true and $.size in [1, 2].")]
+    public string? Filter { get; init; }
+
     [Description("Up to 8 fields. More than 100000 matches need an index. Without it no order is promised.")]
     [Shapes(typeof(QueryOrder), typeof(QueryOrder[]))]
     public JsonElement? OrderBy { get; init; }

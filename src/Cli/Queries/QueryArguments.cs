@@ -1,8 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
-using GrainDb.Client.Core.Queries;
+using GrainDb.Interfaces.Queries;
 
 namespace GrainDb.Cli.Queries;
 
@@ -20,15 +21,14 @@ internal static partial class QueryArguments
 
     public static JsonObject ReadCondition(string text)
     {
-        if (text.TrimStart().StartsWith('{'))
-            return Parse("--where", text)!.AsObject();
-        var found = Comparison.Matches(text);
-        if (found.Count == 0 || found.Sum(each => each.Length) < text.Length)
-            throw new VerbException(
-                $"--where {text} needs a path, one of = != < <= > >= and a JSON value, as in '$.total >= 100'. "
-                    + "Join several with and. Text needs double quotes."
-            );
-        return Conditions.Join("and", found.Select(each => ReadComparison(each.Groups)));
+        try
+        {
+            return JsonNode.Parse(FilterParser.ToJson(text))!.AsObject();
+        }
+        catch (FormatException wrong)
+        {
+            throw new VerbException($"--where {Shown.Cut(text)}: {wrong.Message}");
+        }
     }
 
     private static Match FindSign(string path) => StrangeSign.Match(Brackets.Replace(path, "[]"));
@@ -37,28 +37,9 @@ internal static partial class QueryArguments
     private static string CheckPath(string option, string path) =>
         FindSign(path) is { Success: true } sign
             ? throw new VerbException(
-                $"{option} has {sign.Value.Trim()} in the path {path}. Write such a name as $[\"any name\"], and "
-                    + """other operators as JSON: {"path":"$.name","contains":"a"}."""
+                $"{option} has {sign.Value.Trim()} in the path {path}. Write such a name as $[\"any name\"]."
             )
             : path;
-
-    private static JsonObject ReadComparison(GroupCollection parts)
-    {
-        var word = parts["sign"].Value switch
-        {
-            "!=" => "ne",
-            "<" => "lt",
-            "<=" => "lte",
-            ">" => "gt",
-            ">=" => "gte",
-            _ => "eq",
-        };
-        return new()
-        {
-            ["path"] = CheckPath("--where", parts["path"].Value.Trim()),
-            [word] = Parse("--where", parts["value"].Value.Trim()),
-        };
-    }
 
     private static JsonNode? Parse(string option, string json)
     {
@@ -71,18 +52,10 @@ internal static partial class QueryArguments
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
             throw new VerbException(
-                $"{option} has {json}, which is not JSON. Text needs double quotes, as in '$.name = \"ada\"'."
+                $$"""{{option}} has {{json}}, which is not JSON. A field is like {"path":"$.sent","as":"time"}."""
             );
         }
     }
-
-    [GeneratedRegex(
-        $$"""\G(?<path>(?>\[{{Text}}\]|(?!!=)[^<>=])+)(?<sign>[!<>=]=|[<>=])\s*"""
-            + $$"""(?<value>{{Text}}|[^\s"]+)(\s+(?i:and)\s+(?=\S)|\s*$)""",
-        RegexOptions.ExplicitCapture | RegexOptions.Singleline,
-        matchTimeoutMilliseconds: 5000
-    )]
-    private static partial Regex Comparison { get; }
 
     [GeneratedRegex($@"\[(\*|{Text})\]", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 5000)]
     private static partial Regex Brackets { get; }

@@ -18,7 +18,7 @@ internal sealed class QueryVerb : KeyspaceVerb
     private readonly Option<string[]> _where = new("--where")
     {
         HelpName = "CONDITION",
-        Description = "A path, one of = != < <= > >= and a JSON value; or a condition as JSON. Can be repeated.",
+        Description = "Such as $.a >= 1 and ($.b in [1, 2] or not $.c contains \"x\"), or JSON. Can be repeated.",
     };
     private readonly Option<string> _suffix = OptionTypes.Text("--suffix", "TEXT", "Only keys that end with this.");
     private readonly Option<string[]> _orderBy = new("--order-by")

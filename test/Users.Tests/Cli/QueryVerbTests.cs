@@ -74,6 +74,10 @@ public sealed class QueryVerbTests(CliCluster fixture)
             ["2"],
             (await _user.SucceedsAsync("query", "asked/", "--where", """{"path":"$.n","in":[9,11]}""", "--count")).Lines
         );
+        Assert.Equal(
+            ["2"],
+            (await _user.SucceedsAsync("query", "asked/", "--where", "NOT ($.n <> 9 AND $.n < 11)", "--count")).Lines
+        );
         await _user.FailsAsync(2, "needs double quotes", "query", "--where", "$.s = ada");
         Assert.Equal(
             ["asked/b", "asked/c", "asked/a"],
