@@ -8,6 +8,8 @@ import { logicCases } from './cases/logic.js';
 import { proxyCases } from './cases/proxy.js';
 import { regionCases } from './cases/regions.js';
 import { sagaCases } from './cases/sagas.js';
+import { searchCases } from './cases/search.js';
+import { silenceCases } from './cases/silence.js';
 import { tableCases } from './cases/table.js';
 import { start, startLazily, startRegions, startWeighted } from './support/scenario.js';
 
@@ -17,7 +19,9 @@ describe('in Chromium', () => {
     accessCases();
     keyCases();
     tableCases();
+    searchCases();
     sagaCases();
+    silenceCases();
     proxyCases();
     clusterCases(); // last, because it kills the nodes
 });

@@ -2,6 +2,7 @@
 // whenever its data changes.
 import { h, patch } from './base/dom.js';
 import { forgetSources, freshness, paint, startPainting } from './base/live.js';
+import { leavePlace, startKeepingPlaces } from './base/place.js';
 import { currentRoute, link } from './base/route.js';
 import { caller, may, needsSignIn, seesCluster, signIn, signInProblem, signOut, watchCaller } from './base/session.js';
 import { button, empty, field, form, loaded, problem, text } from './base/widgets.js';
@@ -25,6 +26,7 @@ const PAGES = [
 
 const header = document.querySelector('#top');
 const main = document.querySelector('main');
+const footer = document.querySelector('footer');
 
 function render() {
     if (needsSignIn()) return show('Sign in', null, signInForm());
@@ -50,7 +52,15 @@ function show(title, links, content) {
     document.title = `${title} · GrainDb`;
     patch(header, [h('span.brand', h('img', { src: 'console/icon.svg', alt: '' }), 'GrainDb'), links]);
     patch(main, content);
+    patch(footer, caller && otherPages());
 }
+
+/** Relative to the console, because a proxy may serve the node below a prefix. */
+const otherPages = () => [
+    h('a', { href: './' }, 'Start page'),
+    h('a', { href: 'docs' }, 'API reference'),
+    may('operator') && seesCluster() && h('a', { href: 'dashboard' }, 'Orleans dashboard'),
+];
 
 const navigation = (pages, current) => [
     h(
@@ -92,14 +102,15 @@ const signInForm = () =>
     );
 
 let shownPage = currentRoute().page;
-addEventListener('hashchange', () => {
+addEventListener('hashchange', ({ oldURL }) => {
+    leavePlace(oldURL);
     document.querySelector('dialog')?.close();
     // A page may keep data between its addresses, but another page must not begin with data that is seconds old.
     if (currentRoute().page !== shownPage) forgetSources();
     shownPage = currentRoute().page;
     main.replaceChildren();
     paint();
-    scrollTo(0, 0);
     (main.querySelector('[data-focus]') ?? main).focus({ preventScroll: true });
 });
+startKeepingPlaces();
 startPainting(render);

@@ -24,7 +24,8 @@ internal static class AsOf
         if (!TryParse(text, out var timestamp))
             throw BadInput.Request(
                 $"asOf is '{QueryParameters.Shorten(text)}'; "
-                    + "it must be a timestamp of 16 hex digits or an RFC 3339 time with its offset (write + as %2B)."
+                    + "it must be a timestamp of 16 hex digits or an RFC 3339 time with its offset, such as "
+                    + $"2030-01-31T12:00:00Z{(HasLostItsPlus(text) ? " (in a URL, write + as %2B)" : "")}."
             );
         if (timestamp.IsZero)
             throw BadInput.Request("asOf is 0, which is before every version; it must be a timestamp above 0.");
@@ -42,4 +43,8 @@ internal static class AsOf
     /// <summary>Whether a snapshot is further ahead than timestamps can be.</summary>
     public static bool IsInFuture(Timestamp timestamp, TimeProvider time) =>
         timestamp.Milliseconds > time.GetUtcNow().Add(MaxAhead).ToUnixTimeMilliseconds();
+
+    /// <summary>A URL turns the + of an offset into a space.</summary>
+    private static bool HasLostItsPlus(string text) =>
+        text is [.., ' ', _, _, ':', _, _] && Rfc3339.TryParse($"{text[..^6]}+{text[^5..]}", out _);
 }

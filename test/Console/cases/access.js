@@ -14,7 +14,7 @@ const PLACES = [
     ['sagas', { id: 'trip-4712' }],
     ['regions'],
 ];
-const READING = ['Locate', 'Open', 'Filter', 'Open key', 'Search by prefix', 'Download'];
+const READING = ['Locate', 'Open', 'Filter', 'Search', 'Open key', 'Search by prefix', 'Download'];
 const WRITING = [...READING, 'Edit', 'Delete', 'Keep this one', 'Edit and keep', 'Cancel and undo', 'Send signal'];
 const OPERATING = [
     ...WRITING,
@@ -27,9 +27,10 @@ const OPERATING = [
     'Retry',
     'Mark undone',
 ];
+const BUTTONS = { reader: READING, writer: WRITING, operator: OPERATING, admin: OPERATING };
 
 export function accessCases() {
-    for (const [role, expected] of Object.entries({ reader: READING, writer: WRITING, operator: OPERATING })) {
+    for (const [role, expected] of Object.entries(BUTTONS)) {
         scenario(`every page fits, and has exactly the buttons of the role ${role}`, { role }, async tab => {
             const found = [];
             for (const place of PLACES) {
@@ -38,8 +39,20 @@ export function accessCases() {
                 found.push(...(await tab.page.locator('main button').allTextContents()));
             }
             assert.deepEqual(new Set(found), new Set(expected));
+            assert.equal(await tab.link('Orleans dashboard').count(), expected === OPERATING ? 1 : 0);
         });
     }
+
+    scenario('the console links the start page, the reference and the dashboard', { role: 'operator' }, async tab => {
+        for (const [link, text] of [
+            ['Start page', /Open the console/],
+            ['API reference', /scalar/i],
+            ['Orleans dashboard', /Orleans Dashboard/i],
+        ]) {
+            const href = await tab.link(link).evaluate(element => element.href);
+            assert.match(await (await cluster.fetch('GET', href.slice(cluster.url.length))).text(), text);
+        }
+    });
 
     scenario(
         'a key with scopes sees only its keys',

@@ -92,28 +92,55 @@ export function clusterCases() {
         },
     );
 
-    scenario('a plan changes nothing until it is committed', { role: 'operator' }, async tab => {
-        await tab.visit('ring');
-        await tab.act('Plan a change', { 'Add a node': 'node9' });
-        await tab.sees('only a preview');
-        assert.equal(await tab.button('Commit plan').count(), 0);
-        await tab.act('Plan again', { 'Weight of node2': '2' });
-        await tab.sees(/moves?: .*B in about/, 'Plan');
-        assert.equal((await node('node2')).weight, 1);
-        await tab.act('Commit plan');
-        assert.equal((await node('node2')).weight, 2);
-        await tab.sees('plan', 'Moves of ranges');
-        await movesEnd();
-    });
-
-    scenario('a plan ends with a sign-out', { role: 'operator' }, async (tab, { key }) => {
+    scenario('a plan has an address, which shows it only to an operator', { role: 'operator' }, async tab => {
         await tab.visit('ring');
         await tab.act('Plan a change', { 'Weight of node1': '3' });
+        await tab.button('Commit plan').waitFor();
+        await tab.page.reload();
+        await tab.sees('node1 gets weight 3', 'Plan');
+        await tab.sees(/1 → 3/, 'Shares');
         await tab.button('Sign out').click();
-        await tab.signIn(key);
-        await tab.button(/^Plan /).waitFor();
+        await tab.signIn((await cluster.createKey('reader')).key);
+        await tab.sees('you need the role operator', 'Plan');
         assert.equal(await tab.button('Commit plan').count(), 0);
     });
+
+    scenario('a plan of a node of 0.7.0 does not claim that no leader moves', { role: 'operator' }, async tab => {
+        const json = await cluster.call('POST', '/v1/ring/plan', { weights: { node1: 2 } });
+        await tab.page.route('**/v1/ring/plan', route => route.fulfill({ json: { ...json, leaders: undefined } }));
+        await tab.visit('ring', { 'weight.node1': 2 });
+        await tab.sees('Leaders may change', 'Plan');
+    });
+
+    scenario(
+        'a plan names the leaders that move, and moves them only when it is committed',
+        { role: 'operator' },
+        async tab => {
+            await tab.visit('ring');
+            await tab.act('Plan a change', { 'Add a node': 'node9' });
+            await tab.sees('only a preview');
+            assert.equal(await tab.button('Commit plan').count(), 0);
+            await tab.act('Plan again', { 'Add a node': '', 'Weight of node2': '2' });
+            await tab.sees(/moves?: .*B in about.* \d+ leaders move/, 'Plan');
+            const named = await tab
+                .card('Plan')
+                .getByRole('row', { name: /^node\d node2 \d+ of / })
+                .getByRole('link')
+                .allTextContents();
+            const primaries = async () =>
+                new Map(
+                    (await cluster.call('GET', '/v1/ranges')).ranges.map(range => [range.id, range.replicas[0].node]),
+                );
+            const before = await primaries();
+            assert.equal((await node('node2')).weight, 1);
+            await tab.act('Commit plan');
+            assert.equal((await node('node2')).weight, 2);
+            await tab.sees('plan', 'Moves of ranges');
+            await movesEnd();
+            const moved = [...(await primaries())].filter(([id, name]) => name === 'node2' && before.get(id) !== name);
+            assert.deepEqual(new Set(named.map(text => parseInt(text, 10))), new Set(moved.map(([id]) => id)));
+        },
+    );
 
     scenario(
         'a drain is refused with three nodes, and works with a fourth, which asks for no key',
@@ -157,12 +184,22 @@ export function clusterCases() {
             await tab.link(/^Range \d+$/).click();
             await tab.sees(/It has a majority.*node3 does not answer/);
 
+            // The other nodes answer, so only the dead node and its ranges are missing.
+            await tab.visit('keys', { keyspace: 'shop', prefix: 'prices/', where: '$.currency = "EUR"' });
+            await tab.sees('990.00', 'Values');
+            await tab.visit('ring');
+            await tab
+                .card('Nodes')
+                .getByRole('row', { name: /^node3 down/ })
+                .waitFor();
+
             await tab.visit('overview');
             for (const name of Object.keys(cluster.nodes).filter(name => name !== 'node1')) await cluster.kill(name);
             await tab.page.locator('.verdict.bad', { hasText: 'The state of the cluster is unknown' }).waitFor();
             await cluster.kill('node1');
             await tab.sees(/The node at .* does not answer/);
             await tab.link(/^Ranges healthy unknown/).waitFor();
+            assert.deepEqual(new Set(await tab.page.locator('.tile strong').allTextContents()), new Set(['unknown']));
         },
     );
 }

@@ -39,8 +39,6 @@ export function keyCases() {
         await tab.sees('read 1 value by the index by-price', 'Matches');
         await tab.link('prices/apple').click();
         await tab.sees('"price": "990.00"', 'Value');
-        await tab.visit('keys', { keyspace: 'shop', where: '$.price = high' });
-        await tab.sees('Text needs double quotes', 'Matches');
         await cluster.call('DELETE', index);
     });
 
@@ -55,6 +53,25 @@ export function keyCases() {
         await tab.page.getByLabel('As of').fill(await tab.card('Versions').getByRole('link').nth(1).textContent());
         await tab.button('Open key').click();
         await tab.sees('"price": "9.90"', 'Value');
+    });
+
+    scenario('the versions show bytes as hex, and invisible characters as escapes', { role: 'reader' }, async tab => {
+        for (const value of [[0, 0, 0, 1], [0, 0, 0, 2], [0xff, 1], 'a  b', 'a\nb ', ''])
+            await cluster.put('default', 'versioned', Buffer.from(value), 'application/octet-stream');
+        await tab.visit('keys', { key: 'versioned' });
+        assert.deepEqual(
+            (await tab.card('Versions').locator('li > div > :is(code, .muted)').allInnerTexts()).map(text =>
+                text.trim(),
+            ),
+            [
+                'empty',
+                'a\\nb\\u0020',
+                'a  b',
+                ...['2\u00a0B as hex:', 'ff 01'],
+                ...['4\u00a0B as hex:', '00 00 00 02'],
+                ...['4\u00a0B as hex:', '00 00 00 01'],
+            ],
+        );
     });
 
     scenario('the versions name their writers', { role: 'reader' }, async tab => {

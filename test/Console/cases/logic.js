@@ -49,9 +49,9 @@ export function logicCases() {
     });
 
     test('the name of a key gives its bytes back', () => {
-        const parts = ['', '\\', 'x41', 'x', ' ', '\n', '\ufeff', '\u202e', 'א', '😀', [0xff], [0xc3]].map(part => [
-            ...Buffer.from(part),
-        ]);
+        const parts = ['', '\\', 'x41', 'x', ' ', '\n', '\ufeff', '\u202e', '\u200d', 'א', '😀', [0xff], [0xc3]].map(
+            part => [...Buffer.from(part)],
+        );
         const longer = keys => keys.flatMap(key => parts.map(part => [...key, ...part]));
         for (const key of longer(longer(parts))) assert.deepEqual([...bytesOf(nameOf(Uint8Array.from(key)))], key);
         assert.equal(nameOf(Buffer.from('C:\\a b/é')), 'C:\\a b/é');

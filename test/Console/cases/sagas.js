@@ -59,6 +59,47 @@ export function sagaCases() {
         await tab.sees(`close by ${ODD_TEXT}`, 'Time line');
     });
 
+    scenario(
+        'undone sagas have a list of their own, and pages go newest first and back',
+        { role: 'reader' },
+        async tab => {
+            const step = { name: 'hotel', service: 'booking', action: 'reserve', compensation: 'release' };
+            await cluster.call('PUT', '/v1/saga-definitions/night/1', { steps: [step] });
+            const started = [];
+            for (let index = 0; index < 104; index++) {
+                const id = `night-${index}`;
+                if (index % 50 === 1) cluster.refusals.set(`${id}/hotel/reserve`, [422, 'no rooms']);
+                await cluster.call('POST', '/v1/sagas', { id, definition: 'night' });
+                started.unshift(id);
+            }
+            for (const id of started) await cluster.call('GET', `/v1/sagas/${id}?wait=30s`);
+            const ids = () => tab.page.locator('.saga-lists tbody a').allTextContents();
+
+            await tab.visit('sagas', { definition: 'night' });
+            await tab.follow('Undone');
+            assert.deepEqual(await ids(), ['night-101', 'night-51', 'night-1']);
+            for (const [link, first] of [
+                ['Ended', 0],
+                ['Next page', 50],
+                ['Next page', 100],
+                ['Previous page', 50],
+                ['Previous page', 0],
+            ]) {
+                await tab.follow(link);
+                assert.deepEqual(await ids(), started.slice(first, first + 50), `${link} to ${first}`);
+            }
+            assert.equal(await tab.page.getByText('can have newer sagas').count(), 0);
+        },
+    );
+
+    scenario('a list in the order of 0.7.0 says that it is not newest first', { role: 'reader' }, async tab => {
+        const { items } = await cluster.call('GET', '/v1/sagas?definition=process_order');
+        const oldestFirst = items.toSorted((left, right) => left.startedAt.localeCompare(right.startedAt));
+        await tab.page.route('**/v1/sagas?*', route => route.fulfill({ json: { items: oldestFirst } }));
+        await tab.visit('sagas', { group: 'ended', cursor: 'second' });
+        await tab.sees('any other page can have newer sagas');
+    });
+
     scenario('an order shows its amount and its undo', { role: 'reader' }, async tab => {
         await tab.link('Sagas').click();
         await tab.link('Orders').click();

@@ -4,12 +4,12 @@ import { JSON_TYPE, loadIssues } from '../support/sample.js';
 import { cluster, scenario } from '../support/scenario.js';
 import { ODD_TEXT } from './keys.js';
 
-/** The texts of all cells, with the header as the first row. */
+/** The texts of all cells as they are drawn, with the header as the first row. */
 const cellsOf = tab =>
     tab
         .card('Values')
         .getByRole('row')
-        .evaluateAll(rows => rows.map(row => [...row.cells].map(cell => cell.textContent)));
+        .evaluateAll(rows => rows.map(row => [...row.cells].map(cell => cell.innerText)));
 
 const putJson = (key, value) => cluster.put('default', key, JSON.stringify(value), JSON_TYPE);
 
@@ -88,12 +88,59 @@ export function tableCases() {
             ['f', markup],
             ['g', '{"text":"plain"}'],
             ['h', '{"text": broken'],
-            ['i', '2\u00a0B, not text'],
+            ['i', '2\u00a0B as hex: 00 ff'],
             ['j', 'empty'],
             [`l${'<em>'.repeat(500)}`.slice(0, 120) + '…', '', '', 'true', ''],
         ]);
         assert.equal(await tab.page.locator('main :is(em, img, script)').count(), 0);
         await tab.assertFits();
+    });
+
+    scenario('what differs looks different, and words and emoji stay whole', { role: 'reader' }, async tab => {
+        const [persian, emoji] = ['\u0645\u06cc\u200c\u0631\u0648\u0645', '\u2764\ufe0f 👩\u200d💻'];
+        await putJson('spaces/with space', { 'a  b': 'a b', n: 1, word: persian });
+        await putJson('spaces/with  space', { 'a  b': 'a  b', n: '1', word: emoji });
+        await putJson('spaces/with\u00a0space', { 'a  b': 'a b ', n: 'a\\nb', word: 'a\u200cb' });
+        await cluster.put('default', `spaces/${persian}`, 'one  two\nthree');
+        await tab.visit('keys', { prefix: 'spaces/' });
+
+        const cells = await cellsOf(tab);
+        assert.deepEqual(cells, [
+            ['Key', 'a  b', 'n', 'word'],
+            ['with  space', 'a  b', '"1"', emoji],
+            ['with space', 'a b', '1', persian],
+            ['with\\xc2\\xa0space', '"a b "', '"a\\\\nb"', 'a\\u200Cb'],
+            [persian, 'one  two\\nthree'],
+        ]);
+        assert.deepEqual(
+            await tab.card('Browse').getByRole('listitem').allInnerTexts(),
+            cells.slice(1).map(([key]) => key),
+        );
+    });
+
+    scenario('Back returns to the place in a table, in its list and in the window', { role: 'reader' }, async tab => {
+        const offsets = () =>
+            tab.page.locator('html, .tree, .sideways').evaluateAll(all => all.map(box => box.scrollTop));
+        await loadIssues(cluster, 'scrolled/', 100);
+        await tab.page.setViewportSize({ width: 1600, height: 500 });
+        await tab.visit('keys', { prefix: 'scrolled/' });
+        await tab.page
+            .locator('html, .tree, .sideways')
+            .evaluateAll(all => all.forEach((box, index) => box.scrollTo(0, [150, 900, 2000][index])));
+        const row = tab.card('Values').getByRole('link', { name: '0066' });
+        await row.scrollIntoViewIfNeeded();
+        const before = await offsets();
+        assert.ok(
+            before.every(offset => offset > 0),
+            `${before}`,
+        );
+
+        await tab.navigate(() => row.click());
+        await tab.navigate(() => tab.page.goBack());
+        assert.deepEqual(await offsets(), before);
+        await tab.navigate(() => row.click());
+        await tab.follow('Back to the table');
+        assert.deepEqual(await offsets(), [0, ...before.slice(1)]);
     });
 
     scenario('the table reads the beginnings of huge values, and not all of them', { role: 'reader' }, async tab => {
@@ -141,6 +188,10 @@ export function tableCases() {
             ['a', 'one'],
             ['b', 'two'],
         ]);
+        await tab.sees('the past', 'Values');
+        await tab.follow('Show the present');
+        await tab.sees('three', 'Values');
+        assert.equal(await tab.page.getByText('the past').count(), 0);
         await tab.visit('keys', { keyspace: 'scratch', prefix: 'job-14' });
         await until(async () => (await cellsOf(tab)).length > 1);
         assert.deepEqual((await cellsOf(tab)).slice(0, 2), [

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { chromium } from 'playwright-core';
-import { LIMIT_MILLISECONDS, ROOT } from './cluster.js';
+import { LIMIT_MILLISECONDS, ROOT, until } from './cluster.js';
 
 export const WIDTHS = [360, 1600];
 
@@ -71,6 +71,19 @@ export class Tab {
         );
         await this.settle();
     }
+
+    /** Does something that changes the address, and waits for the data of the new page. */
+    async navigate(act) {
+        await this.page.evaluate(() => {
+            globalThis.hasNavigated = false;
+            globalThis.addEventListener('hashchange', () => (globalThis.hasNavigated = true), { once: true });
+        });
+        await act();
+        await until(() => this.page.evaluate(() => globalThis.hasNavigated));
+        await this.settle();
+    }
+
+    follow = name => this.navigate(() => this.link(name).click());
 
     /** Fills the open dialog and confirms it. */
     async submit(fields = {}) {

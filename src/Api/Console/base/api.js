@@ -5,9 +5,11 @@ const READ_SECONDS = 4;
 const WRITE_SECONDS = 15;
 /** Added to the server's time limit, so that its explanation arrives before the browser gives up. */
 const GRACE_SECONDS = 3;
+const GATEWAY_FAILURES = [502, 503, 504];
 
 let secret = null;
 let onRefused = null;
+let onSilent = null;
 let serverAhead = 0;
 
 /** The server's time, up to two seconds early. The browser's clock can be wrong by any amount. */
@@ -16,6 +18,17 @@ export const serverNow = () => Date.now() + serverAhead;
 export function useKey(key, refused) {
     secret = key;
     onRefused = refused;
+}
+
+/** `listener` gets the error of each request that finds the node gone. */
+export function whenSilent(listener) {
+    onSilent = listener;
+}
+
+function silence() {
+    const error = failure(`The node at ${location.host} does not answer.`, { outcome: 'unknown' });
+    onSilent?.(error);
+    return error;
 }
 
 /** A template tag that encodes its values as segments of a path. */
@@ -44,11 +57,14 @@ export async function request(
         signal: AbortSignal.timeout((seconds + GRACE_SECONDS) * 1000),
     });
     const response = await fetch(message).catch(() => {
-        throw failure(`The node at ${location.host} does not answer.`, { outcome: 'unknown' });
+        throw silence();
     });
     if (response.headers.has('Date')) serverAhead = Date.parse(response.headers.get('Date')) - Date.now();
     if (response.ok || accept.includes(response.status)) return response;
     if (response.status === 401 && sentSecret === secret) onRefused();
+    // The node explains its own failures in JSON. These come from a proxy that does not reach it.
+    if (GATEWAY_FAILURES.includes(response.status) && !response.headers.get('Content-Type')?.includes('json'))
+        throw silence();
     const problem = await response.json().catch(() => ({ outcome: 'unknown' }));
     throw failure(problem.detail ?? `The answer has status ${response.status}.`, problem);
 }

@@ -1,5 +1,7 @@
 // Converts between bytes and text. In fields, addresses and lists a key is its "name": its text, with \xNN for each
 // byte that could not be seen.
+import { reveal } from './invisible.js';
+
 const strict = { fatal: true, ignoreBOM: true };
 
 export const utf8 = text => new TextEncoder().encode(text);
@@ -28,11 +30,10 @@ export const bytesIn = (row, member) => (row[`${member}64`] ? fromBase64(row[`${
 export function nameOf(bytes) {
     const escape = byte => `\\x${hexOf(byte)}`;
     const text = decode(bytes);
-    return text === null
-        ? String.fromCharCode(...bytes).replace(/[^ -~]|\\/g, character => escape(character.charCodeAt(0)))
-        : text.replace(/[\p{Cc}\p{Bidi_Control}\u200b\u2028\u2029\ufeff]|\\(?=x[0-9a-fA-F]{2})|^ | $/gu, hidden =>
-              Array.from(utf8(hidden), escape).join(''),
-          );
+    if (text === null)
+        return String.fromCharCode(...bytes).replace(/[^ -~]|\\/g, character => escape(character.charCodeAt(0)));
+    const asBytes = character => Array.from(utf8(character), escape).join('');
+    return reveal(text.replace(/\\(?=x[0-9a-fA-F]{2})|^ | $/g, asBytes), asBytes);
 }
 
 export const bytesOf = name =>

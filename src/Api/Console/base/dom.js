@@ -1,5 +1,5 @@
 // Builds and updates elements. A string always becomes a text node, never markup.
-const HANDLERS = ['onclick', 'onsubmit', 'onchange', 'onkeydown'];
+const HANDLERS = ['onclick', 'onsubmit', 'onchange', 'oninput'];
 
 /** `h('a.big', { href }, 'text', child)`. The attributes are optional. */
 export const h = (name, ...content) => build('http://www.w3.org/1999/xhtml', name, content);

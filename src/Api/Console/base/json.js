@@ -1,8 +1,9 @@
 // Handles users' JSON as text. JSON.parse would round large numbers, reorder members and drop duplicates.
+import { escapeAsJson, reveal } from './invisible.js';
+
 const MAX_INDENT_LEVELS = 32;
 /** Also matches an escaped backslash, so that the text after it is not taken for an escape. */
 const ESCAPES = /\\\\|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}|\\u[0-9a-fA-F]{4}/g;
-const INVISIBLE = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}]/u;
 
 const opens = token => token === '{' || token === '[';
 const closes = token => token === '}' || token === ']';
@@ -33,18 +34,17 @@ export function isJson(text) {
  * Gives visible characters as they are and invisible ones as escapes, like the verbs (ReadableJson.cs). It stays the
  * same document, but not the same bytes: it is only for showing.
  */
-export const readable = text =>
-    text
-        .replace(ESCAPES, escape => {
-            const character = JSON.parse(`"${escape}"`);
-            return INVISIBLE.test(character) ? escape : JSON.stringify(character).slice(1, -1);
-        })
-        // Answers about sagas have invisible characters as they are, also if they were sent as escapes.
-        .replace(/[\x7f-\u{10ffff}]/gu, character =>
-            INVISIBLE.test(character) ? character.split('').map(escapeOf).join('') : character,
-        );
+export function readable(text) {
+    // Invisible characters are unescaped too, because their neighbours decide how they are shown.
+    const plain = text.replace(ESCAPES, escape => {
+        const character = JSON.parse(`"${escape}"`);
+        return /[\p{Cc}\p{Cs}]/u.test(character) ? escape : JSON.stringify(character).slice(1, -1);
+    });
+    return reveal(plain, character => (character < ' ' ? character : escapeAsJson(character)));
+}
 
-const escapeOf = unit => `\\u${unit.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}`;
+/** Without the white space between its tokens. */
+export const compact = text => Array.from(tokens(text), ({ token }) => token).join('');
 
 /** JSON for people. Of a document that was cut it can change only the escapes. */
 export function pretty(text) {

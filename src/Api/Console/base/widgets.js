@@ -1,6 +1,7 @@
 // The parts of which all pages are made.
 import { h } from './dom.js';
-import { shorten } from './format.js';
+import { shorten, timeOfDay } from './format.js';
+import { reloadAll } from './live.js';
 import { link } from './route.js';
 
 const MAX_TEXT_LENGTH = 160;
@@ -35,6 +36,9 @@ export const tabs = (name, entries) =>
 /** Shows the value of a watched source, or why there is none. */
 export const loaded = ({ value, error }, view) =>
     h('div.stack', error ? problem(error.message) : value === undefined ? empty('Loading…') : view(value));
+
+/** For a source that is a snapshot: its age, and the button that reads it again. */
+export const refresh = ({ at }) => [button('Refresh', reloadAll), at && h('span.note', `Snapshot of ${timeOfDay(at)}`)];
 
 /** A column is `{ title, cell(row), kind?, metric? }`. Its kind is plain, number, wide or buttons. */
 export function table(rows, allColumns, whenEmpty) {

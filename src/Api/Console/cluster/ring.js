@@ -3,18 +3,18 @@ import { h } from '../base/dom.js';
 import { listed, percent, size } from '../base/format.js';
 import { watch } from '../base/live.js';
 import { go, link } from '../base/route.js';
-import { may } from '../base/session.js';
 import { card, choice, field, form, heading, loaded, note, table, tabs, text, to } from '../base/widgets.js';
 import { watchKeyspaces, watchLocation } from '../keys/store.js';
 import { colourOf, ringPicture } from './arcs.js';
 import { nodesCard } from './nodes.js';
 import { operationsCard } from './operations.js';
-import { currentPlan, planCard } from './plan.js';
+import { planCard, watchPlan } from './plan.js';
 import { watchNodes } from './sources.js';
 
 const MAX_ENDED_OPERATIONS = 5;
 
-export function ringPage({ keyspace = 'default', key, region }) {
+export function ringPage(parameters) {
+    const { keyspace = 'default', key } = parameters;
     const ring = watch('/v1/ring');
     const place = key ? watchLocation(keyspace, key) : null;
     const down = (watchNodes().value ?? []).filter(node => !node.live).map(node => node.name);
@@ -24,14 +24,12 @@ export function ringPage({ keyspace = 'default', key, region }) {
             'div.halves',
             card(
                 'Shares',
-                loaded(ring, ({ regions }) =>
-                    regionShares(regions, { keyspace, key, region }, down, place?.value?.ringNodes ?? []),
-                ),
+                loaded(ring, ({ regions }) => regionShares(regions, parameters, down, place?.value?.ringNodes ?? [])),
             ),
             h(
                 'div.stack',
-                locateCard(keyspace, key, place),
-                may('operator') && ring.value && planCard(ring.value),
+                locateCard({ ...parameters, keyspace }, place),
+                ring.value && planCard(ring.value, parameters),
                 nodesCard(),
             ),
         ),
@@ -55,12 +53,12 @@ function regionShares(regions, parameters, down, walk) {
                     isCurrent: name === shown.name,
                 })),
             ),
-        shown && shares(shown, down, walk),
+        shown && shares(shown, watchPlan(parameters)?.value, down, walk),
     ];
 }
 
-function shares({ name, nodes }, down, walk) {
-    const planned = currentPlan()?.after.regions.find(region => region.name === name)?.nodes ?? [];
+function shares({ name, nodes }, plan, down, walk) {
+    const planned = plan?.after.regions.find(region => region.name === name)?.nodes ?? [];
     const names = [...new Set([...nodes, ...planned].map(node => node.name))];
     const rows = names.map(name => ({
         name,
@@ -113,12 +111,13 @@ function shares({ name, nodes }, down, walk) {
     ];
 }
 
-const locateCard = (keyspace, key, place) =>
+/** `others` are the parameters of a plan, which stays. The key chooses the region. */
+const locateCard = ({ keyspace, key, ...others }, place) =>
     card(
         'Which node has a key?',
         loaded(watchKeyspaces(), keyspaces =>
             form(
-                values => go('ring', values),
+                values => go('ring', { ...others, ...values, region: null }),
                 choice(
                     'Keyspace',
                     { name: 'keyspace', value: keyspace },

@@ -6,6 +6,7 @@ import { may, seesCluster } from '../base/session.js';
 import { badge, button, empty, facts, fullText, loaded, note, text, to } from '../base/widgets.js';
 import { download, edit, erase, keep } from './actions.js';
 import { historyCard } from './history.js';
+import { pastNotice } from './moment.js';
 import { coordinatorOf, MAX_SHOWN_BYTES, watchDataType, watchEntry, watchLease, watchLocation } from './store.js';
 import { valueView } from './value.js';
 
@@ -24,13 +25,7 @@ export function entryCards({ family, conflict }, parameters) {
             h('h2.key', fullText(key)),
             // After the read, because that wakes an idle range and so gives it a leader.
             seesCluster() && hasAnswered && whereabouts(keyspace, key),
-            (at ?? asOf) &&
-                h(
-                    'p.row',
-                    badge('warn', 'the past'),
-                    h('span', 'As of ', text(at ?? asOf)),
-                    to('keys', { ...parameters, asOf: null, at: null, cursor: null }, 'Show the present'),
-                ),
+            pastNotice(parameters),
             loaded(source, entry => (isDataType ? dataType(entry) : content(entry, keyspace, key, at ?? asOf))),
             !isStrong &&
                 source.value?.values?.length > 0 &&

@@ -1,10 +1,12 @@
 // The page of keys: a search, the tree, and beside it the table of its values or the chosen key.
 import { h } from '../base/dom.js';
-import { go, link } from '../base/route.js';
-import { empty, field, form, heading, loaded, tabs, text, to } from '../base/widgets.js';
+import { link } from '../base/route.js';
+import { empty, heading, loaded, problem, tabs, text, to } from '../base/widgets.js';
 import { entryCards } from './entry.js';
 import { indexesCard } from './indexes.js';
 import { matches } from './matches.js';
+import { MOMENT_ADVICE, momentOf } from './moment.js';
+import { searchForm } from './search.js';
 import { watchKeyspaces } from './store.js';
 import { valuesCard } from './table.js';
 import { tree } from './tree.js';
@@ -31,46 +33,23 @@ export const keysPage = parameters =>
         ];
     });
 
-function browser(description, parameters) {
-    const { keyspace, prefix, where, asOf, start, cursor, key } = parameters;
-    const { list, rows, pager } = where ? matches(parameters) : tree(description, parameters);
+function browser(description, typed) {
     const isStrong = description.family === 'strong';
+    const form = searchForm(isStrong, typed);
+    const parameters = { ...typed, asOf: typed.asOf && momentOf(typed.asOf) };
+    if (parameters.asOf === null) return [form, problem(MOMENT_ADVICE)];
+    const { keyspace, prefix, where, asOf, start, cursor, key } = parameters;
+    const page = where ? matches(parameters) : tree(description, parameters);
     const back = to('keys', { keyspace, prefix, where, asOf, start, cursor }, 'Back to the table');
     return [
-        searchForm(isStrong, parameters),
+        form,
         h(
             'div.browser',
-            list,
+            page.list,
             key
                 ? h('div.stack.chosen', isStrong && h('p', back), entryCards(description, parameters))
-                : valuesCard(keyspace, rows, pager),
+                : valuesCard(parameters, page),
         ),
         isStrong && indexesCard(keyspace),
     ];
-}
-
-function searchForm(isStrong, { keyspace, key, prefix, where, asOf }) {
-    function search({ typed, filter, moment, wants }) {
-        const target =
-            wants === 'prefix'
-                ? { prefix: typed, where: filter.trim() }
-                : { key: typed, prefix: typed.slice(0, typed.lastIndexOf('/') + 1) };
-        // accepts times as the console shows them
-        go('keys', { keyspace, ...target, asOf: moment?.trim().replace(/ UTC$/, 'Z') });
-    }
-    // Enter would press the first button, which opens a key.
-    function onkeydown(event) {
-        if (event.key !== 'Enter') return;
-        event.preventDefault();
-        event.target.form.requestSubmit(event.target.form.elements.wants);
-    }
-    return form(
-        search,
-        field(isStrong ? 'Key or prefix' : 'Key', { name: 'typed', value: where ? prefix : (key ?? prefix) }),
-        isStrong && field('Filter', { name: 'filter', value: where, placeholder: '$.total >= 100', onkeydown }),
-        isStrong &&
-            field('As of', { name: 'moment', value: asOf, placeholder: 'a version, or 2030-01-31 12:00:00 UTC' }),
-        h('button.primary', 'Open key'),
-        isStrong && h('button', { name: 'wants', value: 'prefix' }, 'Search by prefix'),
-    );
 }

@@ -4,47 +4,42 @@ import { bytesIn, bytesOf, nameOf, toBase64 } from '../base/bytes.js';
 import { h } from '../base/dom.js';
 import { count } from '../base/format.js';
 import { isJson } from '../base/json.js';
-import { reloadAll, watch } from '../base/live.js';
+import { watch } from '../base/live.js';
 import { link } from '../base/route.js';
-import { button, card, empty, loaded, note, problem, text, to } from '../base/widgets.js';
+import { card, empty, loaded, note, refresh, text, to } from '../base/widgets.js';
 
 const PAGE_KEYS = 50;
 const MAX_NAME_LENGTH = 80;
-const OPERATORS = { '=': 'eq', '==': 'eq', '!=': 'ne', '<': 'lt', '<=': 'lte', '>': 'gt', '>=': 'gte' };
-const TEXT = String.raw`"(?:[^"\\]|\\.)*"`;
-const PLACE = String.raw`(?:\[${TEXT}\]|\[\*\]|(?!\s\$)[^!<>="'~^*|&])+`;
-const COMPARISON = new RegExp(String.raw`(${PLACE})([!<>=]=|[<>=])\s*(${TEXT}|[^\s"]+)(?:\s+and\s+|$)`, 'gy');
-const HINT = 'A filter is like $.name = "ada" and $.total >= 100, or a condition as JSON. Text needs double quotes.';
 
-/** The condition as JSON, or null. It stays text, because JavaScript would round large numbers. */
-function conditionOf(filter) {
-    if (filter.startsWith('{')) return isJson(filter) ? filter : null;
-    const found = [...filter.matchAll(COMPARISON)];
-    if (found.map(([whole]) => whole).join('') !== filter || !found.every(each => isJson(each[3]))) return null;
-    const parts = found.map(
-        ([, place, sign, value]) => `{"path":${JSON.stringify(place.trim())},"${OPERATORS[sign]}":${value}}`,
-    );
-    return `{"and":[${parts.join(',')}]}`;
-}
+/** Nodes of 0.7.0 know no member `filter`, and say so only in these words. */
+const isOfOldNode = error => error.message.startsWith('The JSON body is wrong at $.filter');
 
-async function readPage({ keyspace, prefix, asOf, cursor }, condition) {
+async function readPage({ keyspace, prefix, where, asOf, cursor }) {
     const rest = { prefix64: toBase64(bytesOf(prefix)), asOf, cursor, limit: PAGE_KEYS, keysOnly: true };
-    const body = `{"where":${condition},${JSON.stringify(rest).slice(1)}`;
+    // Every node takes a condition in JSON. It stays text, because JavaScript would round large numbers.
+    const condition = where.startsWith('{') && isJson(where) ? `"where":${where}` : `"filter":${JSON.stringify(where)}`;
+    const body = `{${condition},${JSON.stringify(rest).slice(1)}`;
     const headers = { 'Content-Type': 'application/json' };
-    return (await request('POST', path`/v1/query/${keyspace}`, { headers, body })).json();
+    try {
+        return await (await request('POST', path`/v1/query/${keyspace}`, { headers, body })).json();
+    } catch (error) {
+        if (!isOfOldNode(error)) throw error;
+        throw new Error(
+            'A node of 0.7.0 got this search, and it takes a filter only as JSON, such as ' +
+                '{"path":"$.total","gte":100}. Write it like that, or wait for the end of the upgrade.',
+            { cause: error },
+        );
+    }
 }
 
-/** Returns `{ list, rows, pager }`, as `tree` does. */
+/** Returns `{ list, rows, pager, place }`, as `tree` does. */
 export function matches({ keyspace, prefix = '', where, key, asOf, cursor }) {
-    const condition = conditionOf(where);
-    if (!condition) return { list: card('Matches', problem(HINT)) };
     const here = { keyspace, prefix, where, asOf };
     const leaf = ({ name, href }) =>
         h('li', h('a', { href, 'aria-current': name === key && 'true' }, text(name, MAX_NAME_LENGTH)));
     // Without an index the nodes read every value. An open tab must not repeat that.
-    const source = watch(link('matches', { ...here, cursor }), () => readPage({ ...here, cursor }, condition), {
-        polls: false,
-    });
+    const place = link('matches', { ...here, cursor });
+    const source = watch(place, () => readPage({ ...here, cursor }), { isSnapshot: true });
     const rows = source.value?.items.map(row => {
         const name = nameOf(bytesIn(row, 'key'));
         const href = link('keys', { ...here, cursor, key: name });
@@ -59,14 +54,14 @@ export function matches({ keyspace, prefix = '', where, key, asOf, cursor }) {
         loaded(source, page => [
             page.items.length === 0
                 ? empty(page.cursor || cursor ? 'No matches on this page.' : 'No JSON value passes this filter.')
-                : h('ul.tree', rows.map(leaf)),
+                : h('ul.tree', { 'data-place': place }, rows.map(leaf)),
             note(
                 `This page read ${count(page.examined, 'value')} `,
                 page.index ? ['by the index ', text(page.index), '.'] : 'without an index.',
                 page.passedOver ? ` It passed over ${count(page.passedOver, 'value')} without JSON.` : '',
             ),
         ]),
-        h('p.row', button('Refresh', reloadAll), pages()),
+        h('p.row', refresh(source), pages()),
     );
-    return { list, rows, pager: h('p.row', pages()) };
+    return { list, rows, pager: h('p.row', pages()), place };
 }

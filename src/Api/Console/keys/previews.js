@@ -81,8 +81,8 @@ function slowDown(retryAfterSeconds) {
 }
 
 /**
- * Returns `{ version, length, isCut, isJson, text, members }`. `text` is null for other bytes, and `members` unless the
- * value is a JSON object.
+ * Returns `{ version, length, isCut, isJson, text, members, bytes }`. `members` is null unless the value is a JSON
+ * object. Of a value that is no text, `text` is null, and `bytes` has the beginning.
  */
 async function readPreview({ headers, body }, { version }) {
     const bytes = await readBeginning(body.getReader(), PREVIEW_BYTES);
@@ -91,5 +91,5 @@ async function readPreview({ headers, body }, { version }) {
     const json = isJsonType(headers.get('Content-Type')) && decode(beginning, isCut)?.replace(/^\ufeff/, '');
     return json && (isCut || isJson(json))
         ? { version, length, isCut, isJson: true, text: json, members: membersOf(json) }
-        : { version, length, isCut, isJson: false, text: textOf(beginning, isCut), members: null };
+        : { version, length, isCut, isJson: false, text: textOf(beginning, isCut), members: null, bytes: beginning };
 }

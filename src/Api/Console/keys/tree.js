@@ -1,16 +1,16 @@
 // The keys below a prefix, with "/" between folders.
 import { bytesOf, nameOf } from '../base/bytes.js';
 import { h } from '../base/dom.js';
-import { reloadAll, watch } from '../base/live.js';
+import { watch } from '../base/live.js';
 import { link } from '../base/route.js';
 import { covers, scopesIn } from '../base/session.js';
-import { button, card, empty, loaded, note, text, to } from '../base/widgets.js';
+import { card, empty, loaded, note, refresh, text, to } from '../base/widgets.js';
 import { listLevel, SEPARATOR } from './level.js';
 
 const MAX_CRUMBS = 8;
 const MAX_NAME_LENGTH = 80;
 
-/** Returns `{ list, rows, pager }`: the card, and what `valuesCard` needs of the keys on its page. */
+/** Returns `{ list, rows, pager, place }`: the card, and what `valuesCard` needs of the keys on its page. */
 export function tree(description, { keyspace, prefix = '', key, asOf, start, cursor }) {
     if (description.family === 'eventual')
         return { list: card('Browse', empty('An eventual keyspace cannot list its keys. Open a key by its name.')) };
@@ -40,12 +40,9 @@ export function tree(description, { keyspace, prefix = '', key, asOf, start, cur
         h('a', { href, 'aria-current': name === key && 'true' }, text(label, MAX_NAME_LENGTH));
     const isHashed = description.partitioning === 'hash';
     // To find a prefix among hashed keys, the nodes may read them all. An open tab must not repeat that.
-    const polls = !(isHashed && prefix);
-    const level = watch(
-        link('level', { ...here, start, cursor }),
-        () => listLevel(description, bytes, { asOf, start, cursor }),
-        { polls },
-    );
+    const isSnapshot = isHashed && prefix !== '';
+    const place = link('level', { ...here, start, cursor });
+    const level = watch(place, () => listLevel(description, bytes, { asOf, start, cursor }), { isSnapshot });
     const pages = () => [
         (start || cursor) && to('keys', here, 'First page'),
         level.value?.next && to('keys', { ...here, ...level.value.next }, 'Next page'),
@@ -70,6 +67,7 @@ export function tree(description, { keyspace, prefix = '', key, asOf, start, cur
                   )
                 : h(
                       'ul.tree',
+                      { 'data-place': place },
                       children.map(child =>
                           child.isFolder ? h('li.folder', folder(child.bytes, depth)) : h('li', leaf(rowOf(child))),
                       ),
@@ -80,12 +78,13 @@ export function tree(description, { keyspace, prefix = '', key, asOf, start, cur
                     'This keyspace keeps its keys in the order of their hashes. ' +
                         'Other pages can have more keys and folders.',
                 ),
-            h('p.row', !polls && button('Refresh', reloadAll), pages()),
+            h('p.row', isSnapshot && refresh(level), pages()),
         ]),
     );
     return {
         list,
         rows: level.value?.children.filter(child => !child.isFolder).map(rowOf),
         pager: h('p.row', pages()),
+        place,
     };
 }

@@ -1,5 +1,5 @@
 // The page of one saga or order.
-import { get, path } from '../base/api.js';
+import { get, path, serverNow } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { number, time, UNKNOWN, words } from '../base/format.js';
 import { pretty } from '../base/json.js';
@@ -15,6 +15,11 @@ const ADVICE = {
     stuckBackward:
         'The saga is turning back, and undoing a step keeps failing. ' +
         'Mend the cause and retry the step, or undo it by hand and mark it undone.',
+};
+
+const MEANINGS = {
+    leftOut: 'Its condition was false, so it was never called.',
+    failed: 'It is optional, so the saga went on after its last attempt. It may have had its effect.',
 };
 
 // For other causes, such as a full log or a missing compensation, the saga's reason says what holds.
@@ -47,7 +52,16 @@ export function sagaPage(id, from) {
 
 function stepBadge(saga, step) {
     if (isStuck(saga) && saga.step === step.name) return badge('warn', 'stuck');
-    return badge({ completed: 'good', rejected: 'bad' }[step.status] ?? 'plain', words(step.status));
+    return badge({ completed: 'good', rejected: 'bad', failed: 'bad' }[step.status] ?? 'plain', words(step.status));
+}
+
+/** What a step that has not begun waits for; null if it waits for nothing, or will never begin. */
+function waitOf(saga, { waitsFor, beginsAt }) {
+    if (saga.endedAt || isBackward(saga)) return null;
+    // A timer that has ended begins no step while the saga is paused or stuck.
+    if (beginsAt && Date.parse(beginsAt) <= serverNow()) return `its timer ended at ${time(beginsAt)}`;
+    if (waitsFor) return ['waits for the signal ', text(waitsFor), beginsAt && `, at most until ${time(beginsAt)}`];
+    return beginsAt && `waits until ${time(beginsAt)}`;
 }
 
 const stepTable = saga =>
@@ -62,9 +76,8 @@ const stepTable = saga =>
                 title: 'Reason',
                 kind: 'wide',
                 cell: step => [
-                    step.waitsFor && !isBackward(saga)
-                        ? ['needs the signal ', text(step.waitsFor)]
-                        : text(step.reason ?? UNKNOWN),
+                    waitOf(saga, step) ?? text(step.reason ?? UNKNOWN),
+                    MEANINGS[step.status] && note(MEANINGS[step.status]),
                     step.retryAt && !saga.paused && note(`tries again by itself at ${time(step.retryAt)}`),
                 ],
             },

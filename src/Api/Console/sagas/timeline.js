@@ -8,7 +8,7 @@ import { withQuery } from '../base/route.js';
 import { card, code, fullText, loaded, note, text, to } from '../base/widgets.js';
 
 const PAGE_EVENTS = 100;
-const DOCUMENTS = ['input', 'output', 'payload'];
+const DOCUMENTS = ['input', 'output', 'payload', 'details'];
 const TONES = {
     stepCompleted: 'good',
     undoCompleted: 'good',
@@ -58,6 +58,8 @@ function describe(row) {
             return `${row.isUndo ? 'undo ' : ''}attempt ${row.attempt} failed`;
         case 'signalReceived':
             return ['signal ', text(row.name), ' received'];
+        case 'moved':
+            return `moved to version ${row.version}`;
         case 'operator':
             return words(row.action);
         case 'ended':
