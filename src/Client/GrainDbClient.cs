@@ -384,7 +384,7 @@ public sealed class GrainDbClient : IDisposable
             Backend.Time
         );
         return attempts.RunAsync<T, GrainDbException>(
-            () => Transaction.AttemptAsync(this, work, options, attempts, cancellationToken),
+            () => Transaction.AttemptAsync(Backend, work, options, attempts, cancellationToken),
             static failed => failed.Failure.EndsTransaction,
             static failed => failed.Failure.Code == Failure.TransactionConflict ? failed.Failure.Keys : null,
             (failed, pause) =>

@@ -94,7 +94,7 @@ public sealed partial class Transaction
         new(SagaClient.Require(id), SagaClient.Require(name), value);
 
     private PendingSagaChange.Start StartOf(string definition, string id, byte[] input) =>
-        new(SagaClient.Require(id), SagaClient.Require(definition), Version: null, input);
+        new(SagaClient.Require(id), SagaClient.Require(definition), _backend.Sagas.Versions.Find(definition), input);
 
     /// <summary>It counts as a write, so that nothing commits if the delegate catches its failure.</summary>
     private async Task ChangeSagaAsync(Func<PendingSagaChange> encode, CancellationToken cancellationToken)

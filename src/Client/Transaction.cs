@@ -20,7 +20,6 @@ namespace GrainDb.Client;
 public sealed partial class Transaction
 {
     private readonly IBackend _backend;
-    private readonly SagaClient _sagas;
     private readonly TransactionCalls _calls;
     private readonly TransactionOptions _options;
     private readonly TransactionAttempts<QualifiedKey> _attempts;
@@ -34,7 +33,7 @@ public sealed partial class Transaction
     private Session? _session;
 
     private Transaction(
-        GrainDbClient client,
+        IBackend backend,
         IOpenTransaction open,
         TransactionCalls calls,
         TransactionOptions options,
@@ -43,8 +42,7 @@ public sealed partial class Transaction
     )
     {
         _rules = rules;
-        _backend = client.Backend;
-        _sagas = client.Sagas;
+        _backend = backend;
         Open = open;
         _calls = calls;
         _options = options;
@@ -231,23 +229,22 @@ public sealed partial class Transaction
 
     /// <summary>Runs the delegate, and again if this client's knowledge of its unique rules was outdated.</summary>
     internal static Task<T> AttemptAsync<T>(
-        GrainDbClient client,
+        IBackend backend,
         Func<Transaction, Task<T>> work,
         TransactionOptions options,
         TransactionAttempts<QualifiedKey> attempts,
         CancellationToken cancellationToken
     )
     {
-        var backend = client.Backend;
         var rules = new HashSet<UniqueRule>();
         return backend.UniqueRules.RunAsync(new UniqueStore(backend, cancellationToken), rules, () =>
-            RunOnceAsync(client, work, options, attempts, rules, cancellationToken)
+            RunOnceAsync(backend, work, options, attempts, rules, cancellationToken)
         );
     }
 
     /// <summary>Begins a transaction, runs the delegate, waits for its calls, and commits.</summary>
     private static async Task<T> RunOnceAsync<T>(
-        GrainDbClient client,
+        IBackend backend,
         Func<Transaction, Task<T>> work,
         TransactionOptions options,
         TransactionAttempts<QualifiedKey> attempts,
@@ -255,13 +252,12 @@ public sealed partial class Transaction
         CancellationToken cancellationToken
     )
     {
-        var backend = client.Backend;
         var calls = new TransactionCalls();
         var claim = attempts.Claim;
         using var open = await backend.Transactions.BeginAsync(options, claim, calls.Fail, cancellationToken);
         attempts.NoteBegin(couldQueue: claim is not { Keys: [_, ..] } || open.HasClaim);
 
-        var transaction = new Transaction(client, open, calls, options, attempts, rules);
+        var transaction = new Transaction(backend, open, calls, options, attempts, rules);
 
         // A read-only transaction has no other way to write what it has found, and meets no conflict.
         if (!options.IsReadOnly)

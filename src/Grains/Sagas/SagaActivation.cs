@@ -40,7 +40,7 @@ internal sealed class SagaActivation(
     SagaRoutes routes,
     SagaLog log,
     SagaDefinitions definitions,
-    MissingPaths missingPaths,
+    AppendReports reports,
     SagaCalls calls,
     SagaHomes homes,
     MemoryGuard memory,
@@ -506,11 +506,7 @@ internal sealed class SagaActivation(
 
         if (outcome != SagaAppendOutcome.Appended)
             return;
-        SagaInstruments.Appended(append);
-        missingPaths.Note(append);
-        SagasLog.Appended(logger, Id, append.Rows.Count, SagaJson.NameOf(append.After.StatusAt(Now)));
-        if ((append.After.IsHeld ? SagaIndexRow.StepOf(append.After)?.Step.Name : append.After.StuckIn) is { } stuck)
-            SagasLog.Stuck(logger, Id, stuck, append.After.WhyHere(Now));
+        reports.Report(append);
         NotifyWatchers();
     }
 

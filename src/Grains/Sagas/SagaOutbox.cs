@@ -23,6 +23,7 @@ internal sealed class SagaOutbox(
     SagaDefinitions definitions,
     SagaHomes homes,
     SagaRoutes routes,
+    AppendReports reports,
     IKeyValueStore keys,
     MemoryGuard memory,
     DatabaseTime time
@@ -116,9 +117,7 @@ internal sealed class SagaOutbox(
 
     private async Task<Func<Action<SagaVerdict>, SagaProposal>> ToRequestAsync(SagaStart start, TimeBudget budget)
     {
-        var (failure, definition) = start.Version is { } version
-            ? await definitions.FindAsync(start.Definition, version, budget.Left, CancellationToken.None)
-            : await definitions.FindNewestAsync(start.Definition, budget.Left, CancellationToken.None);
+        var (failure, definition) = await definitions.FindAsync(start, budget.Left, CancellationToken.None);
         Require(failure);
         var input = JsonElement.Parse(start.Input.Span);
         return done => SagaProposal.Start(start.Id, definition!, input, start.TraceParent, done);
@@ -164,7 +163,7 @@ internal sealed class SagaOutbox(
 
     private void Committed(List<SagaEffect.Append> batches)
     {
-        batches.ForEach(SagaInstruments.Appended);
+        batches.ForEach(reports.Report);
         foreach (var saga in batches.GroupBy(batch => batch.After.Id, StringComparer.Ordinal))
             Task.Run(() => WakeAsync(saga.Last().After)).Ignore();
     }

@@ -33,6 +33,7 @@ internal static class SagaParts
         services.AddJob<SagaBackfill>();
         services.AddJob<SagaSweep>();
         services.AddSingleton<MissingPaths>();
+        services.AddSingleton<AppendReports>();
         services.AddPart<BuiltInSagas>();
     }
 }

@@ -129,6 +129,43 @@ public abstract class SagaInTransactionTests(GrainDbClient db, GrainDbClient oth
     }
 
     [Fact]
+    public async Task A_start_gets_the_version_of_its_client_and_a_repetition_finds_any_version()
+    {
+        var name = $"parcel-{_id}";
+        await db.Sagas.DefineAsync(name, 1, Steps, Token);
+        await other.Sagas.DefineAsync(name, 2, Steps, Token);
+
+        await StoreAsync("placed", txn => txn.StartSagaAsync(name, _id, Token));
+        db.Sagas.UseVersion(name, 2);
+        await StoreAsync("again", async txn =>
+        {
+            await txn.StartSagaAsync(name, _id, Token);
+            await txn.StartSagaAsync(name, $"{_id}-2", Token);
+        });
+
+        Assert.Equal(1, (await db.Sagas.GetAsync(_id, Token)).Version);
+        Assert.Equal(2, (await db.Sagas.GetAsync($"{_id}-2", Token)).Version);
+        Assert.Equal("again", await OrderAsync());
+    }
+
+    [Fact]
+    public async Task A_signal_and_a_cancellation_reach_a_saga_that_was_moved()
+    {
+        var name = $"parcel-{_id}";
+        await db.Sagas.DefineAsync(name, 1, Steps, Token);
+        await StoreAsync("placed", txn => txn.StartSagaAsync(name, _id, Token));
+        await other.Sagas.DefineAsync(name, 2, Steps.Replace("go\"", "ship\"", StringComparison.Ordinal), Token);
+        await other.Sagas.MoveAsync(_id, 2, "another signal", Token);
+
+        // Version 1 would pass its pivot at this signal.
+        await StoreAsync("paid", txn => txn.SignalSagaAsync(_id, "go", Lines, Token));
+        await StoreAsync("cancelled", txn => txn.CancelSagaAsync(_id, reason: null, Token));
+
+        var ended = await EndAsync(_id);
+        Assert.Equal((2, "compensated"), (ended.Version, ended.Status));
+    }
+
+    [Fact]
     public async Task Many_sagas_are_started_and_signalled_in_the_order_of_calls_that_nobody_awaits()
     {
         string[] ids = [.. Enumerable.Range(0, 40).Select(n => $"{_id}-{n}")];
