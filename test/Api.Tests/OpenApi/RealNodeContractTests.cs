@@ -206,15 +206,17 @@ public sealed class RealNodeContractTests : IDisposable
         foreach (var path in new[] { "orders/o", "inventory/a", "payments/accounts/a", "shipments/o" })
             await SendAsync($"GET /v1/{path}");
 
-        await SendAsync(
-            "PUT /v1/saga-definitions/d/1",
-            """{"steps":[{"name":"a","service":"payment","action":"charge","compensation":"refund","waitFor":"go"}]}"""
-        );
+        const string Definition = """
+            {"steps":[{"name":"a","service":"payment","action":"charge","compensation":"refund","waitFor":"go"}]}
+            """;
+        await SendAsync("PUT /v1/saga-definitions/d/1", Definition);
+        await SendAsync("PUT /v1/saga-definitions/d/2", Definition);
         await SendAsync("GET /v1/saga-definitions/d/1");
         await ChangeSagasInCommitAsync();
         foreach (var end in new[] { "cancel", "close" })
         {
-            var saga = $"/v1/sagas/{await SendAsync("POST /v1/sagas", """{"definition":"d"}""", "id")}";
+            var saga = $"/v1/sagas/{await SendAsync("POST /v1/sagas", """{"definition":"d","version":1}""", "id")}";
+            await SendAsync($"POST {saga}/move", """{"version":2,"reason":"to see the answer"}""");
             foreach (var action in new[] { "pause", "resume", "signals/other", end })
                 await SendAsync($"POST {saga}/{action}", """{"reason":"to see the answer"}""");
             await SendAsync($"GET {saga}");
