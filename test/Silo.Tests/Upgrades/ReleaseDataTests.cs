@@ -103,5 +103,23 @@ public abstract class ReleaseDataTests(ReleaseData data)
         Assert.DoesNotContain("stuck/pick/do", data.Warehouse.Calls.Keys);
     }
 
+    [Fact]
+    public async Task Its_sagas_are_listed_by_status_and_newest_first()
+    {
+        string[] sagas = ["completed", "compensated", "undone", "stuck", "waits", "calls"];
+
+        Assert.Empty(sagas.Except(await IdsAsync("/v1/sagas"), StringComparer.Ordinal));
+        Assert.Equal(["undone", "compensated"], await IdsAsync("/v1/sagas?status=compensated"));
+
+        async Task<string[]> IdsAsync(string path) =>
+            [
+                .. (await GetAsync(path))
+                    .GetProperty("items")
+                    .EnumerateArray()
+                    .Select(saga => saga.GetProperty("id").GetString()!)
+                    .Intersect(sagas, StringComparer.Ordinal),
+            ];
+    }
+
     private protected async Task<JsonElement> GetAsync(string path) => (await data.ReadAsync(path)).Json();
 }
