@@ -13,7 +13,7 @@ pages=(
     src/Client/README.md
     docs/{keys,changing-classes,transactions,consistency,queries,unique-values,changes}.md
     docs/{leases,sagas,saga-steps,eventual,regions,homes}.md
-    src/{Orleans,EventSourcing,Server,DataProtection}/README.md
+    src/{Orleans,EventSourcing,Server,DataProtection,AspNetCore}/README.md
     docs/reference/{http,idempotency-keys,queries,sagas}.md
 )
 [ $# = 0 ] || pages=("$@")
@@ -59,7 +59,7 @@ build() { # one program for all pages, whose argument chooses the page
         echo '<InvariantGlobalization>true</InvariantGlobalization><NuGetAudit>false</NuGetAudit>'
         echo '<RunAnalyzers>false</RunAnalyzers><StaticWebAssetsEnabled>false</StaticWebAssetsEnabled>'
         echo '</PropertyGroup><ItemGroup>'
-        for project in "$root"/src/{Client,DataProtection,Server,Orleans,Streaming,EventSourcing,Testing}/*.csproj; do
+        for project in "$root"/src/{Client,AspNetCore,DataProtection,Server,Orleans,Streaming,EventSourcing,Testing}/*.csproj; do
             echo "<ProjectReference Include=\"$project\" />"
         done
         echo '<PackageReference Include="Microsoft.Orleans.Server" />'

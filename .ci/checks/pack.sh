@@ -15,6 +15,6 @@ cp "$scratch"/clone/artifacts/*.nupkg "$1"
 
 # Pack says nothing of a project that the solution lacks, or does not build as Release.
 for package in graindb GrainDb.{Client,Server,Testing,Orleans{,.Streaming,.EventSourcing},Aspire.Hosting} \
-    GrainDb.Backups.{S3,Azure} GrainDb.DataProtection; do
+    GrainDb.Backups.{S3,Azure} GrainDb.{DataProtection,AspNetCore}; do
     compgen -G "$scratch/clone/artifacts/$package.[0-9]*.nupkg" >/dev/null || { echo "$package is missing"; exit 1; }
 done

@@ -35,6 +35,7 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Ring;
+using GrainDb.Interfaces.Sagas;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
@@ -163,6 +164,11 @@ public static class GrainDbApi
                 Get<SagaDefinitionsApi>(),
                 Get<SagaEventsApi>()
             );
+        new SagaServicesApi(Get<IServiceActions>()).Map(routes.Needing(Permission.Reader, Permission.Operator));
+        new SagaStepsApi(Get<IRemoteSteps>(), Get<ApiOptions>()).Map(
+            routes.Needing(Permission.Reader, Permission.Writer),
+            Get<Operations>()
+        );
         routes
             .Needing(Permission.Reader, Permission.Writer)
             .MapOrders(Get<Operations>(), Get<OrdersApi>(), Get<StockApi>());

@@ -28,6 +28,8 @@ internal static class NodeServices
         typeof(IEventualStates),
         typeof(ITransactionStore),
         typeof(ISagaStore),
+        typeof(IServiceActions),
+        typeof(IRemoteSteps),
         typeof(ILeaseStore),
         typeof(ILeaseDirectory),
         typeof(IQueries),

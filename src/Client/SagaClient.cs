@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Core.Backend;
+using GrainDb.Client.Core.Steps;
 using GrainDb.Client.Core.Transactions;
 using GrainDb.Client.Core.Values;
 
@@ -19,7 +20,34 @@ public sealed class SagaClient
     private readonly IBackend _client;
     private readonly ISagaBackend _backend;
 
-    internal SagaClient(IBackend client) => (_client, _backend) = (client, client.Sagas);
+    internal SagaClient(IBackend client)
+    {
+        _client = client;
+        _backend = client.Sagas;
+        Mapped = new(client);
+    }
+
+    internal MappedActions Mapped { get; }
+
+    /// <summary>
+    /// Tells the database of an action of an HTTP service, so that definitions can name it. No node needs a restart.
+    /// Registering the same again changes nothing, so a program can do that at every start. A step of
+    /// <c>MapSagaStep</c> registers itself.
+    /// </summary>
+    /// <param name="service">The service's name in the nodes' setting <c>SagaServices</c>.</param>
+    /// <param name="action">The action's name: 1 to 64 letters, digits and <c>. _ -</c>.</param>
+    /// <param name="compensation">The action that undoes it; null for none.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public Task RegisterActionAsync(
+        string service,
+        string action,
+        string? compensation = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        _client.Steps.RegisterAsync(
+            new(Require(service), Require(action), compensation, IsTransactional: false),
+            cancellationToken
+        );
 
     /// <summary>
     /// Stores a version of a definition. Storing the same again changes nothing, so a program can do that at every
@@ -37,6 +65,7 @@ public sealed class SagaClient
     )
     {
         ArgumentException.ThrowIfNullOrEmpty(definition);
+        await Mapped.RegisterAsync(cancellationToken);
         await _backend.DefineAsync(definition, version, Encoding.UTF8.GetBytes(json), cancellationToken);
         _backend.Versions.NoteDefined(definition, version);
     }

@@ -1,4 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
+using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Core.Backend;
 using GrainDb.Client.Core.Values;
@@ -89,6 +91,13 @@ public sealed partial class Transaction
     /// <param name="cancellationToken">Ends the call.</param>
     public Task CancelSagaAsync(string id, string? reason = null, CancellationToken cancellationToken = default) =>
         ChangeSagaAsync(() => new PendingSagaChange.Cancel(SagaClient.Require(id), reason), cancellationToken);
+
+    /// <summary>Lets the commit record that this transaction has carried out a call of a step.</summary>
+    internal Task CompleteStepAsync(string call, JsonElement output, CancellationToken cancellationToken)
+    {
+        var json = output.ValueKind == JsonValueKind.Undefined ? [] : JsonMarshal.GetRawUtf8Value(output).ToArray();
+        return ChangeSagaAsync(() => new PendingSagaChange.Step(call, json), cancellationToken);
+    }
 
     private static PendingSagaChange.Signal SignalOf(string id, string name, byte[] value) =>
         new(SagaClient.Require(id), SagaClient.Require(name), value);

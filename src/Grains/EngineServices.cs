@@ -158,7 +158,8 @@ internal static class EngineServices
             Carrier = provider.GetRequiredService<EnvelopeCarrier>(),
             EventualCarrier = ActivatorUtilities.CreateInstance<EventualCarrier>(provider),
             Fronts = ActivatorUtilities.CreateInstance<TransactionFronts>(provider),
-            FormSagaWrites = (changes, budget) => provider.GetRequiredService<SagaOutbox>().FormAsync(changes, budget),
+            FormSagaWrites = (changes, read, budget) =>
+                provider.GetRequiredService<SagaOutbox>().FormAsync(changes, read, budget),
             Secrets = SecretNumbers.Next,
         };
 }

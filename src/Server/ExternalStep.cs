@@ -1,4 +1,5 @@
 using System.Text.Json;
+using GrainDb.Client.Core.Steps;
 using GrainDb.Server.Steps;
 
 namespace GrainDb.Server;

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
-using GrainDb.Server.Steps;
+using GrainDb.Client;
+using GrainDb.Client.Core.Steps;
 
 namespace GrainDb.Server;
 
@@ -42,6 +43,9 @@ public sealed class StepContext(
     /// step may have had its effect even so.
     /// </summary>
     public JsonElement? Output { get; init; }
+
+    /// <summary>In an undo, why the saga has turned back. Null under a definition that 0.7.0 has stored.</summary>
+    public CompensationCause? Cause { get; init; }
 
     /// <summary>Reads <see cref="Output"/>, if there is one. JSON that does not fit makes the saga stuck.</summary>
     public bool TryGetOutput<T>([MaybeNullWhen(false)] out T output)

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using GrainDb.Client;
+using GrainDb.Client.Core.Steps;
 using GrainDb.Server.Steps;
 
 namespace GrainDb.Server;

@@ -21,7 +21,7 @@ internal static class CommitSagas
         if (caller is not null && !Permission.Writer.Admits(caller.Key))
             throw BadInput.Of(
                 ErrorCode.Forbidden,
-                "A start, a signal or a cancellation of a saga needs an API key with the role writer "
+                "A start, a signal, a cancellation or a step of a saga needs an API key with the role writer "
                     + "that is not limited to keyspaces."
             );
         return [.. sagas.Select((saga, index) => Bind(saga, $"$.sagas[{index}]"))];
@@ -33,23 +33,27 @@ internal static class CommitSagas
             { Start.Version: < 1 } => throw BadInput.Request(
                 $"{place}.start.version is {saga.Start.Version}; it must be a whole number from 1."
             ),
-            { Start: { } start, Signal: null, Cancel: null } => SagaChange.OfStart(
+            { Start: { } start, Signal: null, Cancel: null, Step: null } => SagaChange.OfStart(
                 Require(start.Id, $"{place}.start.id"),
                 Require(start.Definition, $"{place}.start.definition"),
                 start.Version,
                 BytesOf(start.Input)
             ),
-            { Start: null, Signal: { } signal, Cancel: null } => SagaChange.OfSignal(
+            { Start: null, Signal: { } signal, Cancel: null, Step: null } => SagaChange.OfSignal(
                 Require(signal.Id, $"{place}.signal.id"),
                 Require(signal.Name, $"{place}.signal.name"),
                 BytesOf(signal.Value)
             ),
-            { Start: null, Signal: null, Cancel: { } cancel } => SagaChange.OfCancel(
+            { Start: null, Signal: null, Cancel: { } cancel, Step: null } => SagaChange.OfCancel(
                 Require(cancel.Id, $"{place}.cancel.id"),
                 cancel.Actor ?? SagaRequest.UnnamedActor,
                 cancel.Reason
             ),
-            _ => throw BadInput.Request($"{place} must have exactly one of start, signal and cancel."),
+            { Start: null, Signal: null, Cancel: null, Step: { } step } => SagaChange.OfStep(
+                Require(step.Call, $"{place}.step.call"),
+                BytesOf(step.Output)
+            ),
+            _ => throw BadInput.Request($"{place} must have exactly one of start, signal, cancel and step."),
         };
 
     private static string Require(string? text, string place) => text ?? throw BadInput.Request($"{place} is missing.");
@@ -66,6 +70,19 @@ internal sealed record CommitSagaBody
     public CommitSagaSignal? Signal { get; init; }
 
     public CommitSagaCancel? Cancel { get; init; }
+
+    public CommitSagaStep? Step { get; init; }
+}
+
+/// <summary>Records that the transaction carries out a step or its compensation. At most one in a commit.</summary>
+internal sealed record CommitSagaStep
+{
+    [Description("The call, as beginSagaStep has named it.")]
+    [Required]
+    public string? Call { get; init; }
+
+    [Description("What later steps and the compensation get: any JSON of at most 64 KiB.")]
+    public JsonElement Output { get; init; }
 }
 
 /// <summary>Starts a saga, once for its id.</summary>

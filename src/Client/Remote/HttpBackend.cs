@@ -30,6 +30,8 @@ internal sealed class HttpBackend(Transport transport) : IBackend
 
     public ISagaBackend Sagas { get; } = new HttpSagas(transport);
 
+    public IStepBackend Steps { get; } = new HttpSteps(transport);
+
     /// <summary>
     /// Call it before a write of an eventual keyspace. The distributed cache passes, because its calls have a transport
     /// with their own time limit, and a delegate may fill a cache.

@@ -90,7 +90,7 @@ internal static class SagaCalls
     private static string PathOf(string id) => $"/v1/sagas/{Segment(id, nameof(id))}";
 
     /// <summary>Dots would be taken out of the path, and the request would reach another route.</summary>
-    private static string Segment(string name, string what)
+    public static string Segment(string name, string what)
     {
         ArgumentException.ThrowIfNullOrEmpty(name, what);
         return name is "." or ".."

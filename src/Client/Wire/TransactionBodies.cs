@@ -152,9 +152,13 @@ internal static class TransactionBodies
                 json.WriteStartObject("cancel"u8);
                 json.WriteString("reason"u8, cancel.Reason);
                 break;
+            case PendingSagaChange.Step step:
+                json.WriteStartObject("step"u8);
+                WriteDocument(json, "output"u8, step.Output);
+                break;
         }
 
-        json.WriteString("id"u8, change.Id);
+        json.WriteString(change is PendingSagaChange.Step ? "call"u8 : "id"u8, change.Id);
         json.WriteEndObject();
     }
 

@@ -21,6 +21,7 @@ namespace GrainDb.Engine.Sagas;
 /// {bucket}/quoted/{id}/{start}/{step}   marks a step whose calls send the Idempotency-Key in quotes; the ticks of
 ///                                 the saga's start tell it from a later saga with the same id
 /// definition/{name}/{version}     a definition; the version has 10 digits
+/// service/{service}/{action}      an action that an HTTP service has registered
 /// </code>
 /// </summary>
 internal static class SagaKeys
@@ -147,6 +148,9 @@ internal static class SagaKeys
     /// The prefix of the keys of all versions of a definition; of all definitions if <paramref name="name"/> is null.
     /// </summary>
     public static byte[] Definitions(string? name) => Bytes(name is null ? DefinitionRoot : $"{DefinitionRoot}{name}/");
+
+    /// <summary>The key of a registered action. That of the empty name is the prefix of all of the service's.</summary>
+    public static byte[] Action(string service, string action) => Bytes($"service/{service}/{action}");
 
     /// <summary>Unix time in seconds; 0 for a time before 1970, because keys have no sign.</summary>
     private static long Second(DateTimeOffset moment) => Math.Max(moment.ToUnixTimeSeconds(), 0);

@@ -14,7 +14,6 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Wiring;
@@ -82,7 +81,7 @@ internal sealed record NodeEnvironment
     public ITransactionFronts? Fronts { get; init; }
 
     /// <inheritdoc cref="CoordinatorContext.FormSagaWrites"/>
-    public Func<IReadOnlyList<SagaChange>, TimeBudget, Task<SagaWrites>>? FormSagaWrites { get; init; }
+    public FormSagaWrites? FormSagaWrites { get; init; }
 
     /// <summary>Random numbers that nobody can guess, for the ids of transactions and leases.</summary>
     public required Func<ulong> Secrets { get; init; }

@@ -6,7 +6,7 @@ namespace GrainDb.Grains.Sagas.Http;
 /// <summary>An HTTP service that sagas may call, as the operator configured it.</summary>
 /// <param name="Name">The service's name in saga definitions.</param>
 /// <param name="Url">The absolute address to which all calls are posted.</param>
-/// <param name="Actions">The service's actions, each with the action that undoes it, or null.</param>
+/// <param name="Actions">Actions beside the registered ones, each with the action that undoes it, or null.</param>
 public sealed record HttpServiceOptions(string Name, Uri Url, IReadOnlyDictionary<string, string?> Actions)
 {
     /// <summary>
@@ -21,7 +21,7 @@ public sealed record HttpServiceOptions(string Name, Uri Url, IReadOnlyDictionar
     /// <summary>The most HTTP services that a cluster may have.</summary>
     public const int MaxServices = 100;
 
-    /// <summary>The most actions that a service may have.</summary>
+    /// <summary>The most actions that the settings may list for a service.</summary>
     public const int MaxActions = 100;
 
     /// <summary>Returns what is wrong with the options; null if they are valid.</summary>
@@ -48,8 +48,8 @@ public sealed record HttpServiceOptions(string Name, Uri Url, IReadOnlyDictionar
                 return $"header '{name}': the value must be one line of printable ASCII";
         }
 
-        if (Actions.Count is 0 or > MaxActions)
-            return $"a service has 1 to {MaxActions} actions";
+        if (Actions.Count > MaxActions)
+            return $"Actions can list at most {MaxActions}; register the others in the database";
         return
             Actions
                 .Keys.Concat(Actions.Values.OfType<string>())

@@ -7,6 +7,7 @@ using GrainDb.Engine.Keys;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
+using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Sagas;
@@ -25,6 +26,7 @@ internal sealed class SagaDefinitions(
     IKeyValueStore keys,
     CatalogCache catalog,
     SagaServiceRegistry services,
+    RegisteredActions registered,
     IEnumerable<SagaDefinition> builtIn,
     TimeProvider time,
     ILogger<SagaDefinitions> logger
@@ -33,7 +35,7 @@ internal sealed class SagaDefinitions(
     /// <summary>Beyond this number the cache is cleared.</summary>
     private const int MaxKnown = 1_000;
 
-    private static readonly ReadConsistency FromReader = new(
+    public static readonly ReadConsistency FromReader = new(
         ReadLevel.Eventual,
         MaxStaleness: default,
         Seen: default,
@@ -67,9 +69,13 @@ internal sealed class SagaDefinitions(
                 )
             );
         var draft = SagaDraft.Read(name, version, json.Span, out var problems);
-        if (draft is not null)
-            problems = [.. services.FindProblems(draft.Definition)];
-        if (draft is null || problems.Count > 0)
+        if (draft is null)
+            return SagaDefinitionAnswer.Failed(Unusable(problems));
+        var actions = await registered.ReadAsync(services.FindUnlisted(draft.Definition), budget, cancellationToken);
+        if (actions.Failure is not null)
+            return SagaDefinitionAnswer.Failed(actions.Failure);
+        problems = [.. services.FindProblems(draft.Definition, actions.ByService)];
+        if (problems.Count > 0)
             return SagaDefinitionAnswer.Failed(Unusable(problems));
         var answer = await PutNewAsync(draft, stamp, budget, cancellationToken);
         if (answer.Failure is not { Code: ErrorCode.SagaDefinitionExists or ErrorCode.InvalidRequest })
@@ -189,6 +195,11 @@ internal sealed class SagaDefinitions(
             );
         if (definition.FindUnsupportedPaths() is [var unsupported, ..])
             SagasLog.UnsupportedPath(logger, name, version, unsupported);
+
+        // The node then knows which actions are transactional, and bounds their calls from the first one on.
+        var actions = await registered.ReadAsync(services.FindUnlisted(definition), budget, cancellationToken);
+        if (actions.Failure is not null)
+            return (actions.Failure, null);
         if (_known.Count >= MaxKnown)
             _known.Clear();
         return (null, _known[(name, version)] = services.ToRunnable(definition));

@@ -3,17 +3,20 @@ using GrainDb.Engine.Memory;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
+using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Sagas;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
 /// Turns the starts, signals and cancellations that a commit brings into writes, on the transaction's node. It reads
 /// the logs, lets <see cref="TransactionAppends"/> decide, and wakes the sagas after the commit. If that wake is lost,
-/// <see cref="SagaSupervisor"/> finds them by the index rows of the same commit.
+/// <see cref="SagaSupervisor"/> finds them by the index rows of the same commit. <see cref="RemoteSteps"/> forms the
+/// record of a step.
 /// <para>
 /// A forced failover after a log was read needs no check here, because it aborts every transaction that began earlier.
 /// </para>
@@ -24,6 +27,7 @@ internal sealed class SagaOutbox(
     SagaHomes homes,
     SagaRoutes routes,
     AppendReports reports,
+    RemoteSteps steps,
     IKeyValueStore keys,
     MemoryGuard memory,
     DatabaseTime time
@@ -34,12 +38,19 @@ internal sealed class SagaOutbox(
     private static readonly TimeSpan WakeTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Writes nothing, so a refusal certainly has no effect.</summary>
-    public async Task<SagaWrites> FormAsync(IReadOnlyList<SagaChange> changes, TimeBudget budget)
+    public async Task<SagaWrites> FormAsync(IReadOnlyList<SagaChange> all, SnapshotRead read, TimeBudget budget)
     {
+        var changes = all.Where(change => change.Step is null).ToList();
+        IReadOnlyList<TransactWrite> records;
         var sagas = new List<(IReadOnlyList<SagaEffect.Append> Batches, Timestamp ReadAt)>();
         try
         {
             Check(changes);
+            records = await FormRecordsAsync(
+                [.. all.Select(change => change.Step).OfType<StepSuccess>()],
+                read,
+                budget
+            );
             foreach (var some in changes.GroupBy(change => change.Saga, StringComparer.Ordinal).Chunk(SagasAtOnce))
                 sagas.AddRange(await Task.WhenAll(some.Select(saga => FormAsync(saga.Key, [.. saga], budget))));
         }
@@ -56,9 +67,12 @@ internal sealed class SagaOutbox(
         var batches = sagas.SelectMany(saga => saga.Batches).ToList();
         return new(
             [.. batches.SelectMany(log.WritesOf, (batch, write) => (homes.KeyspaceOf(batch.After.Id), write))],
-            sagas.Select(saga => saga.ReadAt).Aggregate(Timestamp.Later),
+            sagas.Select(saga => saga.ReadAt).Aggregate(Timestamp.Zero, Timestamp.Later),
             () => Committed(batches)
-        );
+        )
+        {
+            Records = records,
+        };
     }
 
     private static void Require(Failure? failure)
@@ -67,7 +81,21 @@ internal sealed class SagaOutbox(
             throw new GrainDbException(failure);
     }
 
-    private void Check(IReadOnlyList<SagaChange> changes)
+    private async Task<IReadOnlyList<TransactWrite>> FormRecordsAsync(
+        StepSuccess[] successes,
+        SnapshotRead read,
+        TimeBudget budget
+    ) =>
+        successes switch
+        {
+            [] => [],
+            [var step] => await steps.FormRecordAsync(step, read, budget),
+            _ => throw new GrainDbException(
+                Failure.NotApplied(ErrorCode.InvalidRequest, "a transaction can carry out only one step")
+            ),
+        };
+
+    private void Check(List<SagaChange> changes)
     {
         if (changes.Count > SagaChange.MaxPerTransaction)
             throw new GrainDbException(

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Sagas.Http;
 using GrainDb.Grains.Sagas.Indexing;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Sagas;
@@ -23,6 +24,10 @@ internal static class SagaParts
         services.AddSingleton<SagaCalls>();
         services.AddSingleton<CallRecords>();
         services.AddSingleton<TransactionRecords>();
+        services.AddSingleton<RegisteredActions>();
+        services.AddSingleton<IServiceActions, ServiceActions>();
+        services.AddSingleton<RemoteSteps>();
+        services.AddSingleton<IRemoteSteps>(provider => provider.GetRequiredService<RemoteSteps>());
         services.AddSingleton<SagaList>();
 
         services.AddSingleton<SagaRoutes>();

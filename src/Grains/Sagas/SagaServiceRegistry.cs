@@ -1,5 +1,7 @@
 using System.Collections.Frozen;
 using GrainDb.Engine.Sagas;
+using GrainDb.Grains.Sagas.Http;
+using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Grains.Sagas;
 
@@ -38,20 +40,39 @@ internal sealed class SagaServiceRegistry
             ],
         };
 
+    /// <summary>Returns the HTTP services for which a definition needs more actions than the settings list.</summary>
+    public IEnumerable<string> FindUnlisted(SagaDefinition definition) =>
+        definition
+            .Steps.Where(step => Find(step.Service) is HttpSagaService http && !http.Actions.ContainsKey(step.Action))
+            .Select(step => step.Service)
+            .Distinct(StringComparer.Ordinal);
+
     /// <summary>Lists the services, actions and compensations that a definition names and that do not exist.</summary>
-    public IEnumerable<string> FindProblems(SagaDefinition definition)
+    /// <param name="definition">The definition.</param>
+    /// <param name="registered">The registered actions of the services of <see cref="FindUnlisted"/>.</param>
+    public IEnumerable<string> FindProblems(SagaDefinition definition, ILookup<string, ServiceAction> registered) =>
+        definition
+            .Steps.Select(step =>
+                FindProblem(step, registered[step.Service]) is { } why ? $"step '{step.Name}': {why}" : null
+            )
+            .OfType<string>();
+
+    private static string Join(IEnumerable<string> names) =>
+        string.Join(", ", names.Order(StringComparer.Ordinal).DefaultIfEmpty("none"));
+
+    private string? FindProblem(SagaStep step, IEnumerable<ServiceAction> registered)
     {
-        foreach (var step in definition.Steps)
-        {
-            if (Find(step.Service) is not { } service)
-                yield return $"step '{step.Name}': there is no service '{step.Service}'; "
-                    + $"there are {string.Join(", ", _services.Keys.Order(StringComparer.Ordinal))}";
-            else if (!service.Actions.TryGetValue(step.Action, out var compensation))
-                yield return $"step '{step.Name}': service '{step.Service}' has no action '{step.Action}'; "
-                    + $"it has {string.Join(", ", service.Actions.Keys.Order(StringComparer.Ordinal))}";
-            else if (step.Compensation is not null && step.Compensation != compensation)
-                yield return $"step '{step.Name}': '{step.Action}' of service '{step.Service}' is undone by "
-                    + $"{(compensation is null ? "nothing" : $"'{compensation}'")}, not by '{step.Compensation}'";
-        }
+        if (Find(step.Service) is not { } service)
+            return $"there is no service '{step.Service}'; there are {Join(_services.Keys)}";
+        var actions = new Dictionary<string, string?>(service.Actions, StringComparer.Ordinal);
+        foreach (var action in registered)
+            actions.TryAdd(action.Name, action.Compensation);
+        if (!actions.TryGetValue(step.Action, out var compensation))
+            return $"service '{step.Service}' has no action '{step.Action}'; it has {Join(actions.Keys)}"
+                + (service is HttpSagaService ? " (map or register a new action before you store its definition)" : "");
+        return step.Compensation is null || step.Compensation == compensation
+            ? null
+            : $"'{step.Action}' of service '{step.Service}' is undone by "
+                + $"{(compensation is null ? "nothing" : $"'{compensation}'")}, not by '{step.Compensation}'";
     }
 }

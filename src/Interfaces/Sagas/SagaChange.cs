@@ -2,10 +2,10 @@ using System.Diagnostics;
 
 namespace GrainDb.Interfaces.Sagas;
 
-/// <summary>A start, a signal or a cancellation that commits together with a transaction.</summary>
-/// <param name="Saga">The saga's id.</param>
-/// <param name="Start">The start; null for a command.</param>
-/// <param name="Command">The signal or the cancellation; null for a start.</param>
+/// <summary>A start, a signal, a cancellation or a step's success that commits together with a transaction.</summary>
+/// <param name="Saga">The saga's id; empty for a step, whose call names its saga.</param>
+/// <param name="Start">The start; otherwise null.</param>
+/// <param name="Command">The signal or the cancellation; otherwise null.</param>
 [GenerateSerializer, Immutable, Alias("graindb.saga-change")]
 public sealed record SagaChange(
     [property: Id(0)] string Saga,
@@ -15,6 +15,14 @@ public sealed record SagaChange(
 {
     /// <summary>The most changes of one transaction.</summary>
     public const int MaxPerTransaction = 1_000;
+
+    /// <summary>The step that the transaction carries out; otherwise null.</summary>
+    [Id(3)]
+    public StepSuccess? Step { get; init; }
+
+    /// <summary>Records that the transaction carries out a step.</summary>
+    public static SagaChange OfStep(string call, ReadOnlyMemory<byte> output) =>
+        new(Saga: "", Start: null, Command: null) { Step = new(call, output) };
 
     /// <summary>Starts a saga, in the trace of the present request.</summary>
     /// <param name="id">The saga's id.</param>

@@ -29,6 +29,8 @@ internal sealed class NodeBackend(NodeAccess node) : IBackend
 
     public ISagaBackend Sagas { get; } = new NodeSagas(node);
 
+    public IStepBackend Steps { get; } = new NodeSteps(node);
+
     public Task PauseAsync(TimeSpan pause, CancellationToken cancellationToken) => Task.Delay(pause, cancellationToken);
 
     /// <summary>The node answers from what it knows, so it needs no time limit.</summary>

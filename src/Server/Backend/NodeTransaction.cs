@@ -125,6 +125,7 @@ internal sealed class NodeTransaction(
             PendingSagaChange.Start start => SagaChange.OfStart(start.Id, start.Definition, start.Version, start.Input),
             PendingSagaChange.Signal signal => SagaChange.OfSignal(signal.Id, signal.Name, signal.Value),
             PendingSagaChange.Cancel cancel => SagaChange.OfCancel(cancel.Id, SagaRequest.UnnamedActor, cancel.Reason),
+            PendingSagaChange.Step step => SagaChange.OfStep(step.Id, step.Output),
             _ => throw new ArgumentOutOfRangeException(nameof(change), change, "unknown change"),
         };
 }

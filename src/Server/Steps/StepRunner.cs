@@ -1,5 +1,6 @@
 using System.Text.Json;
 using GrainDb.Client;
+using GrainDb.Client.Core.Steps;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Sagas;
@@ -31,6 +32,7 @@ internal sealed class StepRunner(
         var context = new StepContext(call.Saga, call.Step, call.Attempt, call.IdempotencyKey, cancellationToken)
         {
             Output = call.Output.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? null : call.Output,
+            Cause = StepJson.ReadCause(RemoteSteps.CauseOf(call)),
         };
         try
         {
@@ -41,12 +43,12 @@ internal sealed class StepRunner(
                 ? await TransactAsync(step, call, context)
                 : await records.BeginAsync(call, cancellationToken) ?? await CallAsync(step, call, context);
         }
-        catch (StepRejectedException rejected)
+        catch (Exception exception) when (exception is IStepRejection rejected)
         {
-            var reason = SagaLimits.Shorten(rejected.Message);
+            var details = call.KeepsDetails ? rejected.Details.GetValueOrDefault() : default;
             return step.IsTransactional && !call.IsUndo
-                ? await records.RejectAsync(call, reason, cancellationToken)
-                : new SagaCallResult(SagaCallStatus.Rejected, default, reason);
+                ? await records.RejectAsync(call, rejected.Message, details, cancellationToken)
+                : new SagaCallResult(SagaCallStatus.Rejected, details, SagaLimits.Shorten(rejected.Message));
         }
         catch (BrokenStepException broken)
         {
@@ -81,7 +83,11 @@ internal sealed class StepRunner(
         await using var scope = services.CreateAsyncScope();
         var handler = (IExternalStep)scope.ServiceProvider.GetRequiredKeyedService<StepHandler>(step);
         if (!call.IsUndo)
-            return new SagaCallResult(SagaCallStatus.Completed, await handler.DoAsync(call.Input, context), "");
+            return new SagaCallResult(
+                SagaCallStatus.Completed,
+                Storable(await handler.DoAsync(call.Input, context)),
+                ""
+            );
         await handler.UndoAsync(call.Input, context);
         return new SagaCallResult(SagaCallStatus.Completed, default, "");
     }
@@ -113,7 +119,7 @@ internal sealed class StepRunner(
                     if (call.IsUndo)
                         await handler.UndoAsync(call.Input, keys.OutputOfDo(rows), txn, context);
                     else
-                        output = await handler.DoAsync(call.Input, txn, context);
+                        output = Storable(await handler.DoAsync(call.Input, txn, context));
                     decision = EffectDecision.ByPlan(keys, call, new EffectPlan.Carry([], [], output));
                 }
 
@@ -130,6 +136,11 @@ internal sealed class StepRunner(
             cancellationToken: context.CancellationToken
         );
     }
+
+    private static JsonElement Storable(JsonElement output) =>
+        SagaJson.WhyNot(output) is { } why
+            ? throw new BrokenStepException($"the step's output is invalid: {why}")
+            : output;
 
     private static EffectDecision? ByRecords(EffectKeys keys, KnownRows rows, SagaCall call)
     {

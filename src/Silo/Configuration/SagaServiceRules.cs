@@ -7,7 +7,8 @@ namespace GrainDb.Silo.Configuration;
 /// <summary>
 /// Reads the services that sagas can call over HTTP. <c>SagaTargets</c> lists the permitted schemes, hosts and ports.
 /// <c>SagaServices</c> has the services by name, each with <c>Url</c>, <c>Actions</c>, <c>QuotedKeys</c> and
-/// <c>Headers</c>. <c>Actions</c> maps each action to the one that undoes it, or to an empty text for none.
+/// <c>Headers</c>. <c>Actions</c> maps each action that is not registered in the database to the one that undoes it,
+/// or to an empty string for none.
 /// </summary>
 internal static class SagaServiceRules
 {

@@ -45,9 +45,15 @@ public sealed class RealNodeContractTests : IDisposable
     {
         using var directory = new TemporaryDirectory();
         var address = $"http://127.0.0.1:{TestPorts.Take()}";
+        var service = $"http://127.0.0.1:{TestPorts.Take()}";
         Directory.CreateDirectory(directory["backups"]);
         await using var node = GrainDbProcess.Start(
             directory.Path,
+            new Dictionary<string, string>(StringComparer.Ordinal)
+            {
+                ["GrainDb__SagaTargets"] = service,
+                ["GrainDb__SagaServices__cinema__Url"] = service,
+            },
             $"--nodes 1 --http {address} --data data --backups backups --auth keys --probes open".Split(' ')
         );
         await node.AnswersAsync($"{address}/health/ready", HttpStatusCode.OK, Token);
@@ -69,6 +75,7 @@ public sealed class RealNodeContractTests : IDisposable
         await UseQueriesAsync();
         await UseUniqueRulesAsync();
         await UseSagasAsync();
+        await RunStepsAsync();
         await OperateAsync();
         foreach (
             var list in Unasked()
@@ -255,6 +262,59 @@ public sealed class RealNodeContractTests : IDisposable
         }
 
         Assert.Equal("cancelled by ada: to see the answer", $"{await SendAsync("GET /v1/sagas/t", member: "reason")}");
+    }
+
+    /// <summary>Nobody listens for the service. This test does its work, and the saga finds the records.</summary>
+    private async Task RunStepsAsync()
+    {
+        const string Register = "/v1/saga-services/cinema/actions/book";
+        const string Book = """{"compensation":"release","transactional":true}""";
+        const string Begin = """{"saga":"ticket","step":"seat","action":"book"}""";
+        await SendAsync($"PUT {Register}", Book);
+        await SendAsync(
+            "PUT /v1/saga-definitions/ticket/1",
+            """{"steps":[{"name":"seat","service":"cinema","action":"book","compensation":"release"}]}"""
+        );
+        await SendAsync("POST /v1/sagas", """{"id":"ticket","definition":"ticket","input":"late show"}""");
+        await SendAsync("POST /v1/sagas", """{"id":"unlucky","definition":"ticket"}""");
+        var actions = await SendAsync("GET /v1/saga-services/cinema", member: "actions");
+        Assert.Equal("""[{"name":"book","compensation":"release","transactional":true}]""", actions.GetRawText());
+
+        var admin = _client.DefaultRequestHeaders.Authorization;
+        var reader = await SendAsync("POST /v1/admin/keys", """{"name":"usher","role":"reader"}""", "key");
+        var writer = await SendAsync("POST /v1/admin/keys", """{"name":"cinema","role":"writer"}""", "key");
+        _client.DefaultRequestHeaders.Authorization = new("Bearer", reader.GetString());
+        await ExpectAsync(HttpStatusCode.Forbidden, HttpMethod.Post, "/v1/saga-steps/begin", Begin);
+        _client.DefaultRequestHeaders.Authorization = new("Bearer", writer.GetString());
+        await ExpectAsync(HttpStatusCode.NoContent, HttpMethod.Put, Register, Book);
+        await ExpectAsync(HttpStatusCode.Forbidden, HttpMethod.Put, Register, """{"transactional":true}""");
+
+        var call = await SendAsync("POST /v1/saga-steps/begin", Begin, "call");
+        var commit = $$$"""
+            {"writes":[{"put":{"keyspace":"s","key":"seat","json":7}}],
+             "sagas":[{"step":{"call":"{{{call}}}","output":7}}]}
+            """;
+        foreach (var status in new[] { HttpStatusCode.OK, HttpStatusCode.Conflict })
+        {
+            var transaction = await SendAsync("POST /v1/txn", member: "id");
+            await ExpectAsync(status, HttpMethod.Post, $"/v1/txn/{transaction}/commit", commit);
+        }
+
+        const string Unlucky = """{"saga":"unlucky","step":"seat","action":"book"}""";
+        call = await SendAsync("POST /v1/saga-steps/begin", Unlucky, "call");
+        await SendAsync("POST /v1/saga-steps/reject", $$"""{"call":"{{call}}","reason":"sold out","details":[1]}""");
+        Assert.Equal("completed", $"{await SendAsync("GET /v1/sagas/ticket?wait=60s", member: "status")}");
+        var reason = await SendAsync("GET /v1/sagas/unlucky?wait=60s", member: "reason");
+        Assert.Equal("seat was rejected: sold out", reason.GetString());
+        _client.DefaultRequestHeaders.Authorization = admin;
+
+        async Task ExpectAsync(HttpStatusCode status, HttpMethod method, string path, string json)
+        {
+            using var request = new HttpRequestMessage(method, path);
+            request.Content = new StringContent(json, Encoding.UTF8, "application/json");
+            using var response = await _client.SendAsync(request, Token);
+            Assert.Equal(status, response.StatusCode);
+        }
     }
 
     private async Task OperateAsync()

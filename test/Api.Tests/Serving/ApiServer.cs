@@ -127,6 +127,8 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IQueries, FakeQueries>().AddSingleton<IIndexes, FakeQueries>();
         builder.Services.AddSingleton<IUniqueRules, FakeUniqueRules>();
         builder.Services.AddSingleton<IRegions, FakeRegions>();
+        builder.Services.AddSingleton<IServiceActions, FakeSagaServices>();
+        builder.Services.AddSingleton<IRemoteSteps, FakeSagaServices>();
         builder.Services.AddSingleton<IApiKeyStore, FakeAccess>().AddSingleton<IAuditLog, FakeAccess>();
         builder.Services.AddSingleton<IBackups>(new FakeBackups());
         builder.Services.AddSingleton<IFailover>(new FakeFailover());

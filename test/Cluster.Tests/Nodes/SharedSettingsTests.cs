@@ -29,10 +29,12 @@ public sealed class SharedSettingsTests
             new Dictionary<string, string?> { ["do"] = "undo" }
         );
         var pay = pick with { Name = "pay" };
+        var bare = pick with { Actions = new Dictionary<string, string?>() };
 
         Assert.Equal(Services(pick, pay), Services(pay, pick));
         Assert.NotEqual(Services(pick), Services(pick with { QuotedKeys = true }));
         Assert.NotEqual(Services(pick), Services(pick with { Url = new Uri("https://shop.example/other") }));
+        Assert.NotEqual(Services(bare), Services(bare with { Url = new Uri("https://shop.example/other") }));
         Assert.DoesNotContain("secret", Services(pick), StringComparison.Ordinal);
 
         static string Services(params HttpServiceOptions[] services) =>

@@ -288,6 +288,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
             http.Invoker,
             Records(0),
             Forms(0),
+            cluster.Nodes.Service<RegisteredActions>(0),
             time
         );
         using var calls = ActivatorUtilities.CreateInstance<SagaCalls>(cluster.Nodes.Nodes[0].Services, time);
@@ -317,6 +318,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
             http.Invoker,
             Records(0),
             Forms(0),
+            cluster.Nodes.Service<RegisteredActions>(0),
             TimeProvider.System
         );
         Assert.Equal(
@@ -340,6 +342,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
             caller.Invoker,
             Records(0),
             Forms(0),
+            cluster.Nodes.Service<RegisteredActions>(0),
             TimeProvider.System
         );
         Assert.Equal(
@@ -390,6 +393,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
             http.Invoker,
             Records(node),
             Forms(node),
+            cluster.Nodes.Service<RegisteredActions>(node),
             TimeProvider.System
         );
 

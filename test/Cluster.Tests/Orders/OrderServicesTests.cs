@@ -237,6 +237,7 @@ public sealed class OrderServicesTests(OrderCluster cluster)
             cluster.Nodes.Keys(0),
             cluster.Nodes.Service<Engine.Routing.CatalogCache>(0),
             cluster.Nodes.Service<SagaServiceRegistry>(0),
+            cluster.Nodes.Service<Grains.Sagas.Http.RegisteredActions>(0),
             builtIn,
             TimeProvider.System,
             NullLogger<SagaDefinitions>.Instance

@@ -45,6 +45,8 @@ internal sealed class FaultyBackend(GrainDbClient client) : IBackend
 
     public ISagaBackend Sagas => _real.Sagas;
 
+    public IStepBackend Steps => _real.Steps;
+
     public OwnNode ToOwnNode() => new(new GrainDbClient(this), HttpPort: null);
 
     public void LoseAnswer(Func<Task>? meanwhile = null) =>

@@ -71,7 +71,6 @@ public sealed class SagaServicesTests
     [InlineData("SagaServices:warehouse:Headers:Content-Type", "secret", "sets this header itself")]
     [InlineData("SagaServices:warehouse:Token", "secret", "unknown setting, must be Url, Actions, QuotedKeys")]
     [InlineData("SagaServices:inventory:Url", "https://warehouse.example", "this is a service of GrainDb itself")]
-    [InlineData("SagaServices:empty:Url", "https://warehouse.example", "a service has 1 to 100 actions")]
     public void What_is_wrong_is_refused_in_one_line(string key, string value, string why)
     {
         var refused = Assert.Throws<StartRefusedException>(() =>
@@ -80,4 +79,12 @@ public sealed class SagaServicesTests
         Assert.Contains(why, refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", refused.Message, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void A_service_needs_no_actions_in_the_settings() =>
+        Assert.Empty(
+            Read([.. Warehouse, ("SagaServices:shop:Url", "https://warehouse.example")])
+                .SagaHttp.Services.Single(service => service.Name == "shop")
+                .Actions
+        );
 }

@@ -34,6 +34,8 @@ internal interface IBackend : IDisposable
 
     ISagaBackend Sagas { get; }
 
+    IStepBackend Steps { get; }
+
     /// <summary>Waits between the attempts of a transaction or an update.</summary>
     Task PauseAsync(TimeSpan pause, CancellationToken cancellationToken);
 

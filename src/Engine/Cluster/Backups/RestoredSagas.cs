@@ -60,7 +60,10 @@ internal sealed class RestoredSagas(Timestamp at, Timestamp now)
     private void Take(MvccRow row, List<MvccRow> into)
     {
         var segments = Segments(row);
-        if (segments is not ["definition", ..] && (SagaKeys.IsDerived(row.Key.Span) || row.Version.Timestamp > at))
+
+        // All definitions stay, and so must their actions: no action can become transactional once one names it.
+        var isDeclaration = segments is ["definition" or "service", ..];
+        if (!isDeclaration && (SagaKeys.IsDerived(row.Key.Span) || row.Version.Timestamp > at))
             return;
         into.Add(row);
         if (segments is not [_, "log", _, _])

@@ -2,7 +2,6 @@ using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Transactions;
@@ -112,7 +111,7 @@ internal sealed record CoordinatorContext
     internal Func<Task<Timestamp?>>? ReadPresent { get; init; }
 
     /// <summary>Decides the changes of sagas that a commit brings; null on a node that runs no sagas.</summary>
-    internal Func<IReadOnlyList<SagaChange>, TimeBudget, Task<SagaWrites>>? FormSagaWrites { get; init; }
+    internal FormSagaWrites? FormSagaWrites { get; init; }
 
     internal Contention Contention { get; init; } = new();
 

@@ -11,6 +11,8 @@ internal static class CoordinatorFaults
 #else
     public const bool // false, so that the compiler leaves their branches out
 #endif
+        // The commit of a saga's step does not validate the record that it has only read.
+        UncheckedStepRecords = new(),
         // The coordinator tells participants of the commit before it is decided.
         ResolveBeforeDecision = new(),
         // The coordinator tells the anchor that a commit is settled before the other participants have confirmed it.

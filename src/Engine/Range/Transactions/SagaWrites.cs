@@ -1,7 +1,17 @@
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Sagas;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Transactions;
+
+/// <summary>Turns the changes of sagas that a commit brings into writes.</summary>
+internal delegate Task<SagaWrites> FormSagaWrites(
+    IReadOnlyList<SagaChange> changes,
+    SnapshotRead read,
+    TimeBudget budget
+);
 
 /// <summary>
 /// The rows that a commit appends to the logs of sagas. They continue the logs as they are at the commit, and not as
@@ -26,6 +36,12 @@ internal sealed record SagaWrites(
     /// <summary>Why the transaction must not commit; null if it may.</summary>
     public Failure? Refusal { get; init; }
 
+    /// <summary>
+    /// The record of a step that the transaction carries out, with the user's key. Unlike the rows of logs, it is
+    /// decided in the snapshot, and validated like any other write.
+    /// </summary>
+    public IReadOnlyList<TransactWrite> Records { get; init; } = [];
+
     public bool WritesTo(string keyspace) => Writes.Any(each => each.Keyspace == keyspace);
 
     /// <summary>
@@ -34,10 +50,13 @@ internal sealed record SagaWrites(
     /// </summary>
     public CommitOutcome HideKeys(CommitOutcome outcome)
     {
-        if (outcome.Failure is not { } failure || !failure.Keys.Any(key => WritesTo(key.Keyspace)))
+        if (outcome.Failure is not { } failure || !failure.Keys.Any(IsOwn))
             return outcome;
-        ConflictKey[] others = [.. failure.Keys.Where(key => !WritesTo(key.Keyspace))];
-        var detail = others is [] ? "the history of a saga has grown during the commit; try again" : failure.Detail;
+        ConflictKey[] others = [.. failure.Keys.Where(key => !IsOwn(key))];
+        var detail = others is [] ? "a saga or its step has gone on during the commit; try again" : failure.Detail;
         return outcome with { Failure = failure with { Keys = others, Detail = detail } };
     }
+
+    private bool IsOwn(ConflictKey key) =>
+        WritesTo(key.Keyspace) || Records.Any(record => record.Keyspace == key.Keyspace);
 }

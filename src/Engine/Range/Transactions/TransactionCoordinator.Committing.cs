@@ -109,7 +109,7 @@ internal sealed partial class TransactionCoordinator
                     deciding = failure is null
                         ? new DistributedCommit(_context, Id, participants, findings: null)
                         {
-                            IsAwaited = HasClaim || _sagas.Writes.Count > 0,
+                            IsAwaited = HasClaim || _sagas is not { Writes: [], Records: [] },
                             AdvisesSnapshot = IsInteractive && _validates,
                         }
                         : null;
@@ -145,7 +145,14 @@ internal sealed partial class TransactionCoordinator
             return Invalid("the transaction is read-only");
         if (_context.FormSagaWrites is not { } form)
             return Invalid("this node runs no sagas");
-        _sagas = await form(changes, budget);
+        _sagas = await form(changes, (keyspace, key) => ReadForCommitAsync(keyspace, key, budget), budget);
+        foreach (var (keyspace, record, _) in _sagas.Records)
+        {
+            var rules = _context with { MayWriteSystem = true };
+            if (await AcceptAsync(keyspace, record, rules, isOfCommit: true, budget.Left, default) is { } refused)
+                return refused;
+        }
+
         lock (_gate)
         {
             foreach (var (keyspace, write) in _sagas.Writes)
@@ -156,6 +163,17 @@ internal sealed partial class TransactionCoordinator
         }
 
         return _sagas.Refusal;
+    }
+
+    /// <summary>The commit validates this read at every level of isolation.</summary>
+    private async ValueTask<ReadResult> ReadForCommitAsync(string keyspace, ReadOnlyMemory<byte> key, TimeBudget budget)
+    {
+        var (routes, failure) = await FindAsync(keyspace, budget, CancellationToken.None);
+        if (failure is not null)
+            return ReadResult.Failed(failure);
+        var routed = RoutingKey.Of(routes!.Keyspace.Partitioning, key);
+        var purpose = CoordinatorFaults.UncheckedStepRecords ? ReadPurpose.Write : ReadPurpose.Check;
+        return await _reads.ReadAsync(keyspace, routed, purpose, budget, CancellationToken.None);
     }
 
     private async ValueTask<Failure?> AcceptAllAsync(TransactWrite[] writes, TimeBudget budget)

@@ -59,13 +59,64 @@ internal sealed record EffectDecision(
                 ]
             ),
             EffectPlan.Reject reject when !call.IsUndo => new EffectDecision(
-                Rejected(reject.Reason),
+                Rejected(reject.Reason, reject.Details),
                 [.. Untouched(keys), .. reject.Checks],
-                [keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Rejected, digest, default, reject.Reason))]
+                [keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Rejected, digest, reject.Details, reject.Reason))]
             ),
             EffectPlan.Broken broken => Bug(broken.Reason),
             _ => throw new InvalidOperationException($"a plan of type {plan.GetType().Name} for {call.Action}"),
         };
+    }
+
+    /// <summary>Decides the rejection of an action. An outcome that another call has recorded goes first.</summary>
+    public static EffectDecision Reject(
+        EffectKeys keys,
+        KnownRows rows,
+        SagaCall call,
+        string reason,
+        JsonElement details
+    ) => ByRecords(keys, rows, call) ?? ByPlan(keys, call, new EffectPlan.Reject([], reason) { Details = details });
+
+    /// <summary>
+    /// Whether <see cref="BeforeExternalCall"/> must precede the call of an HTTP service. A transactional action asks
+    /// for its records itself, so its first attempt saves that read.
+    /// </summary>
+    public static bool NeedsRecordsFirst(SagaCall call, bool? isTransactional) =>
+        isTransactional != true || call is not { IsUndo: false, Attempt: 1 };
+
+    /// <summary>
+    /// Whether the records may know better than the response of an HTTP service. A transactional action responds to a
+    /// success and to a rejection alike, without a body. So such a response is also checked if the node does not know
+    /// the action's kind, because its settings list the action, or its region's reader lags.
+    /// </summary>
+    public static bool NeedsRecordsAfter(SagaCall call, SagaCallResult response, bool? isTransactional) =>
+        isTransactional
+        ?? (
+            !call.IsUndo && response is { Status: SagaCallStatus.Completed, Output.ValueKind: JsonValueKind.Undefined }
+        );
+
+    /// <summary>Decides a call that <see cref="NeedsRecordsAfter"/> its <paramref name="response"/>.</summary>
+    public static EffectDecision AfterHttpCall(
+        EffectKeys keys,
+        KnownRows rows,
+        SagaCall call,
+        SagaCallResult response,
+        bool? isTransactional
+    )
+    {
+        if (ParticipantFaults.TrustResponse)
+            return Answered(response);
+        if (isTransactional != true)
+            return keys.Find(rows, keys.Do) is { } done ? AnswerFromRecord(done, call) : Answered(response);
+        if (ByRecords(keys, rows, call) is { } recorded)
+            return recorded;
+
+        // Another call can commit until there is a record, so a rejection by status code needs one too.
+        if (response.Status == SagaCallStatus.Rejected && !call.IsUndo)
+            return Reject(keys, rows, call, response.Reason, response.Output);
+        return response.Status == SagaCallStatus.Completed
+            ? Bug($"action '{call.Action}' is transactional, but has responded without committing its step")
+            : Answered(response);
     }
 
     /// <summary>
@@ -112,7 +163,9 @@ internal sealed record EffectDecision(
         var (done, undone) = (keys.Find(rows, keys.Do), keys.Find(rows, keys.Undo));
         return call.IsUndo switch
         {
-            false when done is not null => Answered(Completed(done.Output)),
+            false when done is not null => ParticipantFaults.RejectionIsSuccess
+                ? Answered(Completed(done.Output))
+                : AnswerFromRecord(done, call),
             false => Answered(undone is null ? mayCall : Rejected(UndoneBefore)),
             true when undone is null => new EffectDecision(
                 mayCall,
@@ -132,7 +185,7 @@ internal sealed record EffectDecision(
     {
         var digest = EffectRecord.DigestOf(call.Input);
         if (keys.Find(rows, keys.Do) is { } done)
-            return AnswerFromRecord(done, digest, call);
+            return AnswerFromRecord(done, call);
         if (keys.Find(rows, keys.Undo) is not null)
         {
             return new EffectDecision(
@@ -146,20 +199,24 @@ internal sealed record EffectDecision(
     }
 
     /// <summary>Answers a repeated <c>do</c> from its record.</summary>
-    private static EffectDecision AnswerFromRecord(EffectRecord done, string digest, SagaCall call) =>
+    private static EffectDecision AnswerFromRecord(EffectRecord done, SagaCall call) =>
         done switch
         {
             { Kind: EffectKind.Settled } => Answered(Completed(done.Output)),
-            _ when done.Input != digest => Bug(
+            _ when done.Input != EffectRecord.DigestOf(call.Input) => Bug(
                 $"step {call.Step} of saga {call.Saga} was called before with a different input"
             ),
             { Kind: EffectKind.Done } => Answered(Completed(done.Output)),
-            _ => Answered(Rejected(done.Reason ?? "")),
+            _ => Answered(Rejected(done.Reason ?? "", done.Output)),
         };
 
     private static EffectDecision? Undo(EffectKeys keys, KnownRows rows, SagaCall call)
     {
-        if (keys.Find(rows, keys.Undo) is { } undone)
+        // The mark that an undo has begun stops later actions, but nothing is undone yet.
+        if (
+            keys.Find(rows, keys.Undo) is { } undone
+            && (undone.Kind != EffectKind.Begun || ParticipantFaults.BegunIsUndone)
+        )
             return Answered(Completed(undone.Output));
         var digest = EffectRecord.DigestOf(call.Input);
         if (keys.Find(rows, keys.Do) is not { Kind: EffectKind.Done } done)
@@ -169,7 +226,7 @@ internal sealed record EffectDecision(
             var before = keys.Find(rows, keys.Do) is null ? keys.Rows.Absent(keys.Do) : keys.Rows.Exists(keys.Do);
             return new EffectDecision(
                 Completed(default),
-                [before, keys.Rows.Absent(keys.Undo)],
+                [before, keys.Rows.Unchanged(keys.Undo, rows.Find(keys.Undo))],
                 [keys.Rows.Put(keys.Undo, new EffectRecord(EffectKind.Nothing, digest, default, Reason: null))]
             );
         }
@@ -191,5 +248,6 @@ internal sealed record EffectDecision(
 
     private static SagaCallResult Completed(JsonElement output) => new(SagaCallStatus.Completed, output, "");
 
-    private static SagaCallResult Rejected(string reason) => new(SagaCallStatus.Rejected, default, reason);
+    private static SagaCallResult Rejected(string reason, JsonElement details = default) =>
+        new(SagaCallStatus.Rejected, details, reason);
 }

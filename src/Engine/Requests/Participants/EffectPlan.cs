@@ -19,7 +19,11 @@ internal abstract record EffectPlan
     /// <summary>Refuse the step for a business reason.</summary>
     /// <param name="Checks">Checks of everything that the refusal depends on.</param>
     /// <param name="Reason">The business reason.</param>
-    public sealed record Reject(IReadOnlyList<TransactCheck> Checks, string Reason) : EffectPlan;
+    public sealed record Reject(IReadOnlyList<TransactCheck> Checks, string Reason) : EffectPlan
+    {
+        /// <summary>What compensations get beside the reason; undefined for nothing.</summary>
+        public JsonElement Details { get; init; }
+    }
 
     /// <summary>The service cannot decide, because rows are missing or invalid.</summary>
     /// <param name="Reason">What is wrong with the rows.</param>

@@ -38,7 +38,7 @@ internal enum EffectKind
 /// </summary>
 /// <param name="Kind">The outcome.</param>
 /// <param name="Input">Digest of the step's input. It detects a call with a different input.</param>
-/// <param name="Output">The output that every repeated call gets.</param>
+/// <param name="Output">The output that every repeated call gets, or the details of a rejection.</param>
 /// <param name="Reason">The business reason of a refusal; otherwise null.</param>
 internal sealed record EffectRecord(EffectKind Kind, string Input, JsonElement Output, string? Reason)
 {

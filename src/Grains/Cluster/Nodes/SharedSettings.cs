@@ -80,9 +80,9 @@ internal sealed partial class SharedSettings(
     }
 
     private static IEnumerable<string> LinesOf(HttpServiceOptions service) =>
-        service.Actions.Select(action =>
-            $"{service.Name} {service.Url} {service.QuotedKeys} {action.Key} {action.Value}"
-        );
+        service
+            .Actions.DefaultIfEmpty()
+            .Select(action => $"{service.Name} {service.Url} {service.QuotedKeys} {action.Key} {action.Value}");
 
     /// <summary>
     /// Every reader sees the nodes, and must not learn the addresses of services or stores. Their order does not count.

@@ -22,6 +22,7 @@ internal static class HttpSagaParts
                     ?? provider.GetRequiredService<HttpCaller>().Invoker,
                 provider.GetRequiredService<CallRecords>(),
                 provider.GetRequiredService<HttpKeyForms>(),
+                provider.GetRequiredService<RegisteredActions>(),
                 provider.GetRequiredService<TimeProvider>()
             ));
         }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text.Json;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
@@ -13,7 +14,7 @@ namespace GrainDb.Grains.Sagas.Http;
 /// A service outside the database. A call is a POST with an <c>Idempotency-Key</c> that is the same over all attempts,
 /// nodes and restarts. By that key the service must make one effect of all calls. The database helps with its own
 /// records (<see cref="CallRecords"/>): once a step's undo has begun, or a person has settled the step, no later
-/// <c>do</c> leaves this cluster.
+/// <c>do</c> leaves this cluster. A transactional action commits those records itself, and they tell its outcome.
 /// </summary>
 internal sealed class HttpSagaService(
     HttpServiceOptions options,
@@ -21,6 +22,7 @@ internal sealed class HttpSagaService(
     HttpMessageInvoker http,
     CallRecords records,
     HttpKeyForms forms,
+    RegisteredActions registered,
     TimeProvider time
 ) : ISagaService
 {
@@ -34,7 +36,8 @@ internal sealed class HttpSagaService(
 
     public bool QuotesKeys => options.QuotedKeys;
 
-    public SagaCallKind KindOf(SagaStep step) => SagaCallKind.External;
+    public SagaCallKind KindOf(SagaStep step) =>
+        registered.IsTransactional(Name, step.Action) == true ? SagaCallKind.Transactional : SagaCallKind.External;
 
     public async Task<SagaCallResult> CallAsync(SagaCall call, CancellationToken cancellationToken)
     {
@@ -52,7 +55,14 @@ internal sealed class HttpSagaService(
             key = $"\"{key}\""; // names contain no characters that need escaping
 
         // Another activation may have begun the undo, or a person may have settled the step.
-        return await records.BeginAsync(call, cancellationToken) ?? await PostAsync(call, key, cancellationToken);
+        var isTransactional = registered.IsTransactional(Name, call.Undoes ?? call.Action);
+        if (
+            EffectDecision.NeedsRecordsFirst(call, isTransactional)
+            && await records.BeginAsync(call, cancellationToken) is { } recorded
+        )
+            return recorded;
+        var response = await PostAsync(call, key, cancellationToken);
+        return await records.EndAsync(call, response, isTransactional, cancellationToken);
     }
 
     public Task<string?> SettleAsync(

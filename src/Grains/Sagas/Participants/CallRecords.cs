@@ -16,9 +16,14 @@ namespace GrainDb.Grains.Sagas.Participants;
 /// </summary>
 internal sealed class CallRecords(Participant participant, SagaHomes homes)
 {
+    /// <summary>Stands for "no answer yet" in a decision. It is compared by reference.</summary>
+    private static readonly SagaCallResult MayCall = new(SagaCallStatus.Completed, default, "");
+
     private readonly ConcurrentDictionary<(string Keyspace, StepKind Kind), bool> _confirmedKinds = [];
 
-    public EffectKeys KeysOf(SagaCall call) => new(RowsOf(call.Saga), call.Saga, call.Step);
+    public EffectKeys KeysOf(SagaCall call) => KeysOf(call.Saga, call.Step);
+
+    public EffectKeys KeysOf(string saga, string step) => new(RowsOf(saga), saga, step);
 
     /// <summary>Checks that an action has kept its kind. Only its first call on this node reads the database.</summary>
     /// <returns>The call's answer; null if the step's class may be called.</returns>
@@ -38,32 +43,92 @@ internal sealed class CallRecords(Participant participant, SagaHomes homes)
     /// <returns>The recorded answer; null if the service must be called.</returns>
     public async Task<SagaCallResult?> BeginAsync(SagaCall call, CancellationToken cancellationToken)
     {
-        var keys = KeysOf(call);
-        var mayCall = new SagaCallResult(SagaCallStatus.Completed, default, "");
-        var result = await participant.DecideAsync(
-            keys,
+        var result = await DecideAsync(
             call,
-            rows => EffectDecision.BeforeExternalCall(keys, rows, call, mayCall),
+            (keys, rows) => EffectDecision.BeforeExternalCall(keys, rows, call, MayCall),
             cancellationToken
         );
-        return ReferenceEquals(result, mayCall) ? null : result;
+        return ReferenceEquals(result, MayCall) ? null : result;
+    }
+
+    /// <summary>Reads the records of a transactional step before its code runs in another process.</summary>
+    /// <returns>The recorded answer, or null if the code must run; and the output that an undo then gets.</returns>
+    public async Task<(SagaCallResult? Answer, JsonElement Output)> BeginTransactionalAsync(
+        SagaCall call,
+        CancellationToken cancellationToken
+    )
+    {
+        JsonElement output = default;
+        var result = await DecideAsync(
+            call,
+            (keys, rows) =>
+            {
+                output = keys.Find(rows, keys.Do)?.Output ?? default;
+                return EffectDecision.ByRecords(keys, rows, call) ?? new EffectDecision(MayCall, [], []);
+            },
+            cancellationToken
+        );
+        return (ReferenceEquals(result, MayCall) ? null : result, output);
     }
 
     /// <summary>
     /// Records the refusal of a transactional step. If another call has recorded an outcome meanwhile, that is the
     /// answer.
     /// </summary>
-    public Task<SagaCallResult> RejectAsync(SagaCall call, string reason, CancellationToken cancellationToken)
+    public Task<SagaCallResult> RejectAsync(
+        SagaCall call,
+        string reason,
+        JsonElement details,
+        CancellationToken cancellationToken
+    ) =>
+        SagaJson.WhyNot(details) is { } why
+            ? Task.FromResult(
+                new SagaCallResult(SagaCallStatus.Bug, default, $"the details of the rejection are invalid: {why}")
+            )
+            : DecideAsync(
+                call,
+                (keys, rows) => EffectDecision.Reject(keys, rows, call, SagaLimits.Shorten(reason), details),
+                cancellationToken
+            );
+
+    /// <summary>Returns the outcome of a call to an HTTP service, which may have committed a record itself.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="response">What the service has responded.</param>
+    /// <param name="isTransactional">The kind of the action; null if this node does not know it.</param>
+    /// <param name="cancellationToken">Ends the waiting.</param>
+    public async Task<SagaCallResult> EndAsync(
+        SagaCall call,
+        SagaCallResult response,
+        bool? isTransactional,
+        CancellationToken cancellationToken
+    )
     {
-        var keys = KeysOf(call);
-        return participant.DecideAsync(
-            keys,
+        if (!EffectDecision.NeedsRecordsAfter(call, response, isTransactional))
+            return response;
+        var result = await DecideAsync(
             call,
-            rows =>
-                EffectDecision.ByRecords(keys, rows, call)
-                ?? EffectDecision.ByPlan(keys, call, new EffectPlan.Reject([], reason)),
+            (keys, rows) => EffectDecision.AfterHttpCall(keys, rows, call, response, isTransactional),
             cancellationToken
         );
+
+        // The records could not be read, but the service has got the call.
+        return result.Status == SagaCallStatus.Transient && response.Status != SagaCallStatus.Transient
+            ? result with
+            {
+                Status = SagaCallStatus.Unknown,
+            }
+            : result;
+    }
+
+    /// <summary>Decides by the records of a step, and commits the decision.</summary>
+    private Task<SagaCallResult> DecideAsync(
+        SagaCall call,
+        Func<EffectKeys, KnownRows, EffectDecision> decide,
+        CancellationToken cancellationToken
+    )
+    {
+        var keys = KeysOf(call);
+        return participant.DecideAsync(keys, call, rows => decide(keys, rows), cancellationToken);
     }
 
     /// <summary>Records that a person settled a step.</summary>

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Sagas.Participants;
@@ -14,26 +13,12 @@ internal sealed class TransactionRecords(OpenTransactions open)
 {
     /// <summary>Reads both records of a step.</summary>
     /// <exception cref="GrainDbException">A read failed.</exception>
-    public async Task<KnownRows> ReadAsync(
+    public Task<KnownRows> ReadAsync(
         TransactionId transaction,
         EffectKeys keys,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    )
-    {
-        // Both at once, because the transaction may hold a busy key, for which others wait.
-        var records = await Task.WhenAll(ReadOneAsync(keys.Do), ReadOneAsync(keys.Undo));
-        return KnownRows.Of(new Dictionary<string, ScanItem?>(records, StringComparer.Ordinal));
-
-        async Task<KeyValuePair<string, ScanItem?>> ReadOneAsync(string key)
-        {
-            var bytes = keys.Rows.Read(key).Start;
-            var read = await Find(transaction).ReadAsync(keys.Rows.Name, bytes, timeout, cancellationToken);
-            if (read.Failure is { } failure)
-                throw new GrainDbException(failure);
-            return new(key, read.Found ? new ScanItem(bytes, read.Version, read.ContentType, read.Value) : null);
-        }
-    }
+    ) => keys.ReadAsync((keyspace, key) => Find(transaction).ReadAsync(keyspace, key, timeout, cancellationToken));
 
     /// <summary>Adds records to the transaction's writes.</summary>
     /// <exception cref="GrainDbException">The transaction did not take one.</exception>

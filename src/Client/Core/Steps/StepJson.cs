@@ -1,13 +1,15 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using GrainDb.Client.Core.Values;
-using GrainDb.Engine.Sagas;
 
-namespace GrainDb.Server.Steps;
+namespace GrainDb.Client.Core.Steps;
 
 /// <summary>Converts inputs and outputs of steps as keyspaces convert values.</summary>
+[RequiresUnreferencedCode(ValueJson.NeedsReflection)]
+[RequiresDynamicCode(ValueJson.NeedsReflection)]
 internal static class StepJson
 {
-    /// <summary>A saga gives null for a path that finds nothing. A step must not take that for a default.</summary>
+    /// <summary>A step must not take a missing or null member for a default.</summary>
     private static readonly JsonSerializerOptions Inputs = new(ReflectedTypes.Options)
     {
         RespectNullableAnnotations = true,
@@ -28,22 +30,32 @@ internal static class StepJson
     /// <exception cref="BrokenStepException">The output is no <typeparamref name="T"/>.</exception>
     public static T ReadOutput<T>(JsonElement json) => Read<T>(json, ReflectedTypes.Options, "recorded output");
 
-    /// <exception cref="BrokenStepException">A saga cannot keep the output.</exception>
-    public static JsonElement WriteOutput<T>(T output)
+    /// <summary>Returns null for undefined JSON.</summary>
+    public static CompensationCause? ReadCause(JsonElement json) =>
+        Read<CompensationCause?>(json, JsonSerializerOptions.Web, "cause");
+
+    /// <exception cref="BrokenStepException">The output cannot be JSON.</exception>
+    public static JsonElement WriteOutput<T>(T output) =>
+        Write("output", () => JsonElement.Parse(ValueJson.Write(output, ValueJson.Reflect<T>())));
+
+    /// <exception cref="BrokenStepException">The details of a rejection cannot be JSON.</exception>
+    public static JsonElement? WriteDetails(object? details) =>
+        details is null
+            ? null
+            : Write("rejection", () =>
+                JsonSerializer.SerializeToElement(details, details.GetType(), ReflectedTypes.Options)
+            );
+
+    private static JsonElement Write(string what, Func<JsonElement> write)
     {
-        JsonElement json;
         try
         {
-            json = JsonElement.Parse(ValueJson.Write(output, ValueJson.Reflect<T>()));
+            return write();
         }
         catch (Exception exception)
         {
-            throw new BrokenStepException($"the step's output cannot be written: {exception.Message}", exception);
+            throw new BrokenStepException($"the step's {what} cannot be written: {exception.Message}", exception);
         }
-
-        return SagaJson.WhyNot(json) is { } why
-            ? throw new BrokenStepException($"the step's output is invalid: {why}")
-            : json;
     }
 
     private static T Read<T>(JsonElement json, JsonSerializerOptions options, string what)
