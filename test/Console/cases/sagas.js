@@ -100,6 +100,53 @@ export function sagaCases() {
         await tab.sees('any other page can have newer sagas');
     });
 
+    scenario(
+        'a saga shows its timer, its steps that were left out or failed, and its move',
+        { role: 'reader' },
+        async tab => {
+            const step = { service: 'booking', action: 'reserve', compensation: 'release' };
+            const steps = [
+                { name: 'parcel', ...step, if: { path: '$.input.delivery', equals: 'parcel' } },
+                {
+                    name: 'mail',
+                    service: 'booking',
+                    action: 'reserve',
+                    needsUndo: false,
+                    optional: true,
+                    forwardAttempts: 1,
+                },
+                { name: 'pack', ...step, after: '1h' },
+                { name: 'ship', ...step, waitFor: 'paid' },
+            ];
+            await cluster.call('PUT', '/v1/saga-definitions/timed/1', { steps });
+            await cluster.call('PUT', '/v1/saga-definitions/timed/2', {
+                steps: steps.with(2, { ...steps[2], waitFor: 'now' }),
+            });
+            cluster.refusals.set('timed-1/mail/reserve', [503, 'the mail server is down']);
+            await cluster.call('POST', '/v1/sagas', {
+                id: 'timed-1',
+                definition: 'timed',
+                version: 1,
+                input: { delivery: 'mail' },
+            });
+            const row = name => tab.card('Steps').getByRole('row', { name }).waitFor();
+            await tab.visit('sagas', { id: 'timed-1' });
+
+            await row(/^pack not started .* waits until \d{4}-.* UTC/);
+            await row(/^parcel left out .* it was never called/);
+            await row(/^mail failed .* the saga went on/);
+            await tab.sees('parcel: left out', 'Time line');
+            await cluster.call('POST', '/v1/sagas/timed-1/move', { version: 2, reason: 'express', actor: 'Ada' });
+            await row(/^pack not started .* waits for the signal now, at most until \d{4}-/);
+            await tab.sees('moved to version 2 by', 'Time line');
+            await tab.sees('timed, version 2', 'Details and input');
+
+            await cluster.call('POST', '/v1/sagas/timed-1/cancel', { reason: 'not wanted' });
+            await tab.sees('timed-1 is compensated');
+            assert.equal(await tab.card('Steps').getByText('waits').count(), 0);
+        },
+    );
+
     scenario('an order shows its amount and its undo', { role: 'reader' }, async tab => {
         await tab.link('Sagas').click();
         await tab.link('Orders').click();

@@ -57,7 +57,7 @@ export function searchCases() {
     });
 
     scenario('a node of 0.7.0 takes a filter only as JSON', { role: 'reader', refused: /of 400/ }, async tab => {
-        const detail = 'The JSON body is wrong at $.filter: unknown member';
+        const detail = "The JSON body is wrong at $.filter, line 1, byte 11: the member 'filter' is not known";
         await loadCountries('default');
         await tab.page.route('**/v1/query/*', route =>
             route.request().postDataJSON().filter ? route.fulfill({ status: 400, json: { detail } }) : route.fallback(),

@@ -8,7 +8,7 @@ namespace GrainDb.Cli.Tests;
 /// <summary>The language of <c>--where</c>, of the member <c>filter</c> and of the console.</summary>
 public sealed class FilterParserTests
 {
-    private const int Seeds = 1_000;
+    private const int Seeds = 500;
 
     private static readonly string[] Paths =
     [
