@@ -113,7 +113,7 @@ export function sagaCases() {
                     action: 'reserve',
                     needsUndo: false,
                     optional: true,
-                    forwardAttempts: 1,
+                    retry: { forwardAttempts: 1 },
                 },
                 { name: 'pack', ...step, after: '1h' },
                 { name: 'ship', ...step, waitFor: 'paid' },

@@ -34,7 +34,7 @@ export class Tab {
                     .startsWith(`${url}/`) && tab.complaints.push(`request to ${request.url()}`),
         );
         if (process.env.CONSOLE_FROM_SOURCE) {
-            await page.route(`${url}/console/**`, route =>
+            await page.route(`${url}/console/**/*.{js,css}`, route =>
                 route.fulfill({ path: join(ROOT, 'src/Api/Console', route.request().url().split('/console/')[1]) }),
             );
         }
