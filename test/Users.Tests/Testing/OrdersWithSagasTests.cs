@@ -5,7 +5,7 @@ using GrainDb.Server;
 
 namespace GrainDb.Testing.Tests;
 
-/// <summary>Transactions that start and signal sagas, beside running steps and dying nodes.</summary>
+/// <summary>Transactions that start and signal sagas, beside running steps, dying nodes and cuts.</summary>
 [OnlyInCi]
 public sealed class OrdersWithSagasTests
 {
@@ -158,6 +158,56 @@ public sealed class OrdersWithSagasTests
 
         ValueTask<int> CompletedAsync() =>
             db.Sagas.HistoryAsync("order", Token).CountAsync(row => row.Event == "stepCompleted", Token);
+    }
+
+    [Fact]
+    public async Task A_region_that_is_cut_off_commits_orders_with_its_own_sagas_and_no_half_of_the_others()
+    {
+        await using var cluster = await GrainDbCluster.StartAsync(
+            new()
+            {
+                Nodes = 1,
+                Regions = ["eu", "us"],
+                Patience = Hanging.Limit,
+                ConfigureNode = silo => silo.AddSagaStep<Hang>("shop", "hang"),
+            }
+        );
+        string[] us = [cluster.Nodes.Single(node => node.Region == "us").Address.ToString()];
+        using var db = new GrainDbClient(
+            new GrainDbClientOptions { Endpoints = [.. us], Timeout = ClusterFixture.Timeout }
+        );
+        using var impatient = new GrainDbClient(
+            new GrainDbClientOptions { Endpoints = [.. us], Timeout = TimeSpan.FromSeconds(2) }
+        );
+        const string Waiting = """
+            {"steps":[{"name":"a","service":"shop","action":"hang","kind":"retriable","waitFor":"go"}]}
+            """;
+        await db.Sagas.DefineAsync("order", 1, Waiting, Token);
+        await db.CreateKeyspaceInAsync("orders", ["us"], KeyspaceKind.Strong, Token);
+        await PlaceAsync(db, "far");
+        await PlaceAsync(db, "us:near");
+
+        await cluster.CutRegionAsync("us");
+        await PlaceAsync(db, "us:during");
+        await Assert.ThrowsAsync<GrainDbException>(() => PlaceAsync(impatient, "refused"));
+        await cluster.HealAsync();
+
+        string[] expected = ["far", "us:during", "us:near"];
+        var stored = await db.Keyspace<string>("orders").ScanAsync(KeyRange.All).ToListAsync(Token);
+        var sagas = await db.Sagas.ListAsync(new() { Definition = "order" }, Token).ToListAsync(Token);
+        Assert.Equal(expected, stored.Select(order => order.Value).Order(StringComparer.Ordinal));
+        Assert.Equal(expected, sagas.Select(saga => saga.Id).Order(StringComparer.Ordinal));
+
+        static Task PlaceAsync(GrainDbClient client, string id) =>
+            client.TransactAsync(
+                async txn =>
+                {
+                    await txn.PutAsync(client.Keyspace<string>("orders"), id, id, null, Token);
+                    await txn.StartSagaAsync("order", id, id, Token);
+                },
+                null,
+                Token
+            );
     }
 
     private static Task<GrainDbCluster> StartAsync(IncomingGrainCallFilterDelegate? filter = null) =>
