@@ -1,4 +1,5 @@
 using System.Text.Json;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using static GrainDb.Engine.Tests.Sagas.ScriptedSaga;
 
@@ -153,6 +154,25 @@ public sealed class SagaStepMemberTests
 
         Assert.Equal([new SagaAction.Wait(null)], SagaMachine.Next(cancelled, Start, new HashSet<string> { "b" }));
         Assert.Equal((SagaCauseKind.Cancelled, "too dear"), (cancelled.Cause!.Kind, cancelled.Cause.Reason));
+    }
+
+    [Fact]
+    public void A_late_action_that_needs_no_undo_cannot_begin_or_commit_after_a_compensation()
+    {
+        var saga = new ScriptedSaga(Define(Undone, Undone, "'needsUndo':false"));
+        saga.Answer(SagaCallStatus.Completed);
+        saga.Answer(SagaCallStatus.Completed);
+        var late = StepCallId.Of(saga.Call);
+        saga.Answer(SagaCallStatus.Unknown, "no response");
+        Assert.NotNull(late.FindIn(saga.State));
+
+        saga.Append(new SagaEvent.CancelRequested(saga.Now, "ada", "too dear"));
+        saga.Answer(SagaCallStatus.Completed);
+
+        Assert.Equal([SagaStepStatus.Undoing, SagaStepStatus.Undone, SagaStepStatus.Scheduled], saga.Statuses);
+        Assert.Null(late.FindIn(saga.State));
+        Assert.Null(StepCallId.FindScheduled(saga.State, "c", "do"));
+        Assert.NotNull(StepCallId.FindScheduled(saga.State, "a", "undo"));
     }
 
     [Theory]

@@ -37,6 +37,10 @@ internal sealed record StepCallId(string Saga, string Step, bool IsUndo, long St
             return null;
         if (saga.Steps.FirstOrDefault(each => each.Step.Name == Step) is not { } step)
             return null;
+
+        // No undo leaves a record that stops such a step, so its late action would land after the compensations.
+        if (saga.IsBackward && !step.Step.NeedsUndo)
+            return null;
         var isScheduled =
             saga.End is null && step.Status == (IsUndo ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled);
         return isScheduled || ParticipantFaults.RunUnscheduled
