@@ -32,8 +32,11 @@ internal static partial class FilterPath
     [GeneratedRegex(@"\s(not\s+)?(in|any|eq|ne|lte?|gte?|startsWith|endsWith|contains)(\s|$)", Words, Timeout.Infinite)]
     private static partial Regex Word { get; }
 
-    /// <summary>What shows that a sign belongs to another comparison: a connective, or an open <c>any</c>.</summary>
-    [GeneratedRegex(@"[\s)\]](and|or)[\s(]|\sany\s*\([^)]*$", Words, Timeout.Infinite)]
+    /// <summary>
+    /// What shows that a sign belongs to another comparison: a connective, or an open <c>any</c>. A connective in
+    /// parentheses that close before the sign is a part of the name, as in <c>$.Height in (feet and inches)</c>.
+    /// </summary>
+    [GeneratedRegex(@"[\s)\]](and|or)(?![^(]*\))[\s(]|\sany\s*\([^)]*$", Words, Timeout.Infinite)]
     private static partial Regex NextComparison { get; }
 
     [GeneratedRegex(@"\s(is\s+not|is|not)\s*$", Words, Timeout.Infinite)]

@@ -58,6 +58,8 @@ public sealed class FilterParserTests
     [Theory]
     [InlineData("$.IMDB Rating")]
     [InlineData("$.Weight in (kg)")]
+    [InlineData("$.Height in (feet and inches)")]
+    [InlineData("$.Opt in (yes or no)")]
     [InlineData("$.Revenue ($ millions)")]
     [InlineData("$.Rock and Roll")]
     [InlineData("$.Signed in and verified")]
