@@ -60,6 +60,7 @@ internal static class OrderRoutes
                 OrdersApi.StatusParameter,
                 "Only orders with this status: pending, compensating, stuck, completed, compensated or closedManually."
             )
+            .WithQuery("region", "Only the orders of this region. Such a list needs no other region.")
             .WithQuery(
                 OrdersApi.LimitParameter,
                 "Most orders of a page, 1 to 1000; 100 by default.",
@@ -71,7 +72,7 @@ internal static class OrderRoutes
                 "A page. It can have fewer orders than the limit and still not be the last.",
                 typeof(OrderPage)
             )
-            .WithErrors(Calls);
+            .WithErrors([.. Calls, ErrorCode.RegionNotFound]);
 
         routes.MapItem(
             operations,

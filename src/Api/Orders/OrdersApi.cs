@@ -112,7 +112,7 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
 
     public async ValueTask<Failure?> ListAsync(HttpContext context)
     {
-        var query = QueryParameters.Read(context, StatusParameter, LimitParameter, CursorParameter);
+        var query = QueryParameters.Read(context, StatusParameter, "region", LimitParameter, CursorParameter);
         IReadOnlyList<string> statuses = [];
         if (query.Text(StatusParameter) is { } status)
             statuses = OrderStatus.Find(status)
@@ -125,6 +125,7 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
             {
                 Definition = Definition,
                 Statuses = statuses,
+                Region = query.Text("region"),
                 Limit = query.Integer(LimitParameter, KeyLimits.DefaultScanLimit, 1, SagaQuery.MaxLimit),
                 Cursor = query.Cursor(),
             },

@@ -89,6 +89,8 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
         await SendAsync(Eu, "PUT /v1/kv/default/other", 201, "1");
         await AssertRefusedAsync(Eu, "POST /v1/sagas", """{"id":"us:refused","definition":"trip"}""");
         await AssertRefusedAsync(Eu, "GET /v1/sagas");
+        await AssertRefusedAsync(Eu, "GET /v1/orders");
+        await SendAsync(Eu, "GET /v1/orders?region=eu", 200);
         await CutOffRegionGoesOnAsync();
         await SendAsync(Us, "POST /v1/sagas", 202, $$"""{"id":"us:far","definition":"far","input":{{Order}}}""");
         await _cluster.UntilAsync(async () =>
