@@ -12,8 +12,8 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Lists sagas, newest first. A list that begins while a node of 0.7.0 is in the cluster has that release's order. A
-/// page that needs an unreachable region is refused.
+/// Lists sagas, newest first. A list that begins while a node of 0.7.0 is in the cluster has that release's order, and
+/// so has one of very many sagas while their index is rebuilt. A page that needs an unreachable region is refused.
 /// </summary>
 internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes, CatalogCache catalog, TimeProvider time)
 {
@@ -41,9 +41,9 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes, CatalogCach
             : position is not null;
         try
         {
-            return isOrdered
-                ? await new NewestSagasPage(query, position, view, budget).ReadAsync(keyspaces)
-                : await new UnorderedSagasPage(query).ReadAsync(keyspaces, place, IsRemote);
+            if (isOrdered && await new NewestSagasPage(query, position, view, budget).ReadAsync(keyspaces) is { } page)
+                return page;
+            return await new UnorderedSagasPage(query).ReadAsync(keyspaces, place, IsRemote);
         }
         catch (GrainDbException exception)
         {

@@ -185,6 +185,37 @@ public sealed class SagaIndexTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         await _cluster.UntilAsync(() => Task.FromResult(Supervisors().Sum(supervisor => supervisor.Stuck) == 0));
     }
 
+    [Fact]
+    public async Task A_list_that_cannot_sort_a_bucket_without_a_mark_in_time_goes_on_in_no_order()
+    {
+        var definition = await DefineAsync("many", "1d");
+        var ids = Enumerable
+            .Range(0, 40_000)
+            .Select(n => $"many-{n:D5}")
+            .Where(id => SagaKeys.BucketOf(id) == '0')
+            .Take(2_000)
+            .ToList();
+        foreach (var some in ids.Chunk(200))
+            await WriteAsync(some.Select(id => Batch(definition, id, Earlier.AddDays(-2), SagaStatus.ClosedManually)));
+        var keys = DispatchProxy.Create<IKeyValueStore, RowCounter>();
+        var counter = (RowCounter)(object)keys;
+        (counter.Keys, counter.HidesMarks) = (_cluster.Service<IKeyValueStore>(0), true);
+        var list = new SagaList(
+            keys,
+            _cluster.Service<SagaHomes>(0),
+            _cluster.Service<CatalogCache>(0),
+            new SlowRows(counter)
+        );
+        var query = new SagaQuery { Prefix = "many-", Limit = 10 };
+
+        var first = await list.ListAsync(query, SlowRows.Timeout, Token);
+
+        Assert.Null(first.Failure);
+        Assert.InRange(counter.Rows, 10, ids.Count - 1);
+        var rest = await AllPagesAsync(query with { Cursor = first.Cursor, Limit = 1_000 }, areFull: false);
+        Assert.Equal(ids, first.Items.Select(saga => saga.Id).Concat(rest));
+    }
+
     private IEnumerable<SagaSupervisor> Supervisors() =>
         Enumerable.Range(0, 3).Select(node => _cluster.Service<SagaSupervisor>(node));
 
@@ -265,6 +296,16 @@ public sealed class SagaIndexTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         return (page, counter.Rows);
     }
 
+    /// <summary>A clock on which a second passes for 30 rows, so that 900 rows use half of the timeout.</summary>
+    private sealed class SlowRows(RowCounter counter) : TimeProvider
+    {
+        public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+        public override long TimestampFrequency => 30;
+
+        public override long GetTimestamp() => counter.Rows;
+    }
+
     /// <summary>Passes calls on to a node's keys, and counts the rows that its scans return.</summary>
     public class RowCounter : DispatchProxy
     {
@@ -273,6 +314,9 @@ public sealed class SagaIndexTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         internal IKeyValueStore? Keys { get; set; }
 
         internal int Rows => _rows;
+
+        /// <summary>Whether no bucket seems to have a mark, however soon its leader writes one.</summary>
+        internal bool HidesMarks { get; set; }
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
@@ -284,7 +328,12 @@ public sealed class SagaIndexTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         {
             var page = await scan;
             Interlocked.Add(ref _rows, page.Items.Count);
-            return page;
+            return HidesMarks && page.Items is [var row] && row.Key.Span.EndsWith("/indexed"u8)
+                ? page with
+                {
+                    Items = [],
+                }
+                : page;
         }
     }
 }

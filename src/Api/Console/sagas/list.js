@@ -20,7 +20,7 @@ export const statusOf = saga => words(saga.status) + (saga.paused ? ', paused' :
 /**
  * Watches `{ items, cursor, region, isUnordered }`, newest first. With a cursor there may be more. While another region
  * is silent, the list has only the sagas of this `region`. While the cluster has a node of 0.7.0, the API gives sagas
- * in no order: the list `isUnordered`, and only its own page is sorted.
+ * in no order, and it may while their index is rebuilt: the list `isUnordered`, and only its own page is sorted.
  */
 export const watchSagas = query =>
     watch(

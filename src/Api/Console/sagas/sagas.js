@@ -68,7 +68,7 @@ function groupCard({ name, label, title = label, status, none }, { definition, r
                 sagaTable(page.items, hasPages ? 'None on this page.' : `No saga ${none}.`),
                 hasPages &&
                     page.isUnordered &&
-                    note('Until all nodes are upgraded from 0.7.0, any other page can have newer sagas.'),
+                    note('During an upgrade, or while the index is rebuilt, any other page can have newer sagas.'),
             ];
         }),
         h(

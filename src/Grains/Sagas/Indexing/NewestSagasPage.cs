@@ -39,7 +39,10 @@ internal sealed class NewestSagasPage(SagaQuery query, string? cursor, CatalogSn
     // Newest first. One more than the page takes, which tells that there is a next page.
     private List<(string Position, SagaIndexRow Entry)> _newest = [];
 
-    public async Task<SagaPage> ReadAsync(IEnumerable<SagaListReader> keyspaces)
+    /// <returns>
+    /// Null if this is the first page, and buckets without a valid mark have too many sagas to sort them in time.
+    /// </returns>
+    public async Task<SagaPage?> ReadAsync(IEnumerable<SagaListReader> keyspaces)
     {
         if (!IsBefore(_from, _before))
             return new SagaPage();
@@ -55,9 +58,13 @@ internal sealed class NewestSagasPage(SagaQuery query, string? cursor, CatalogSn
             if (open.Count == 0)
                 return PageOf(_newest, _newest.Count > query.Limit ? _newest[query.Limit - 1].Position : null);
 
+            var isSpent = examined >= MaxExamined || budget.Elapsed >= budget.Left;
+            if (isSpent && cursor is null && examined > 0 && open.Exists(part => part.IsById))
+                return null;
+
             // All sagas from this position on have been read, so a short page can end there.
             var reached = open.Select(part => part.Reached).Max(StringComparer.Ordinal)!;
-            if (IsBefore(reached, _before) && (examined >= MaxExamined || budget.Elapsed >= budget.Left))
+            if (isSpent && IsBefore(reached, _before))
                 return PageOf(_newest.FindAll(saga => !IsBefore(saga.Position, reached)), reached);
 
             var read = await Task.WhenAll(open.Select(part => part.ReadAsync()));

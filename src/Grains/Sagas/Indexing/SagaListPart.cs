@@ -26,6 +26,9 @@ internal sealed class SagaListPart(SagaListReader reader, ScanQuery query, SagaG
     /// </summary>
     public string Reached { get; private set; } = before;
 
+    /// <summary>Whether the part must be read to its end before its newest saga is known.</summary>
+    public bool IsById => group is null;
+
     public async Task<SagaIndexRow[]> ReadAsync()
     {
         var limit = Math.Min(_next.Limit, group == SagaGroup.Active ? MaxActivePerRead : MaxRowsPerRead);
