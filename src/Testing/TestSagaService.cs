@@ -55,7 +55,8 @@ public sealed class TestSagaService
 
     /// <summary>From now on a function stands in for the service.</summary>
     /// <param name="respond">
-    /// Gets the JSON body of a call, with <c>saga</c>, <c>step</c>, <c>action</c> and <c>input</c>. Calls can overlap.
+    /// Gets the JSON body of a call, with <c>saga</c>, <c>step</c>, <c>action</c> and <c>input</c>. That of a
+    /// compensation can also have <c>output</c> and <c>cause</c>. Calls can overlap.
     /// </param>
     public void Respond(Func<JsonElement, HttpResponseMessage> respond)
     {

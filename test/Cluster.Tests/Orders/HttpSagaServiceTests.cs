@@ -43,6 +43,8 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
     [InlineData(422, """{"reason":"too heavy"}""", SagaCallStatus.Rejected, "422: too heavy")]
     [InlineData(422, """{"error":"x","message":"card expired"}""", SagaCallStatus.Rejected, "422: card expired")]
     [InlineData(422, """{"error":"no room"}""", SagaCallStatus.Rejected, "422: no room")]
+    [InlineData(422, """{"message":"sold out \ud83d"}""", SagaCallStatus.Rejected, "answered 422")]
+    [InlineData(503, """{"title":"away \ud83d"}""", SagaCallStatus.Transient, "answered 503")]
     [InlineData(408, "", SagaCallStatus.Unknown, "answered 408")]
     [InlineData(
         409,
@@ -65,6 +67,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster)
         var result = await Service(http)
             .CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken);
         Assert.Equal(expected, result.Status);
+        Assert.Null(SagaJson.WhyNot(result.Output));
         Assert.Contains(reason, result.Reason, StringComparison.Ordinal);
         Assert.Single(http.Requests);
     }

@@ -66,12 +66,15 @@ internal static class HttpAnswer
         }
     }
 
-    /// <summary>A rejection needs no body, and stays a rejection if its body is not JSON.</summary>
+    /// <summary>
+    /// A rejection needs no body, and stays a rejection if its body is no JSON that the step's record could store.
+    /// </summary>
     private static JsonElement Details(ReadOnlySpan<byte> body)
     {
         try
         {
-            return body.IsEmpty ? default : JsonElement.Parse(body);
+            var details = body.IsEmpty ? default : JsonElement.Parse(body);
+            return SagaJson.WhyNot(details) is null ? details : default;
         }
         catch (JsonException)
         {
@@ -102,8 +105,9 @@ internal static class HttpAnswer
                 }
             }
         }
-        catch (JsonException)
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
+            // Also a string that is not Unicode, such as Latin-1 or half an emoji. The status code still counts.
             return $"answered {number}";
         }
 
