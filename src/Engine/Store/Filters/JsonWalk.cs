@@ -3,6 +3,7 @@ using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Text;
+using GrainDb.Engine.Wal;
 
 namespace GrainDb.Engine.Filters;
 
@@ -122,6 +123,7 @@ internal static class JsonWalk
     /// <summary>
     /// Passes the object in blocks of 64 bytes, and looks only at those of its own strings that can spell the name.
     /// </summary>
+    [MethodImpl(Compiled.AtOnce)]
     private static ReadOnlySpan<byte> FindMember(ReadOnlySpan<byte> json, ReadOnlySpan<byte> name, Spelling spelling)
     {
         if (json is not [(byte)'{', ..])
@@ -246,6 +248,7 @@ internal static class JsonWalk
         return json.Length;
     }
 
+    [MethodImpl(Compiled.AtOnce)]
     private static int EndOfValue(ReadOnlySpan<byte> json, int at)
     {
         for (var depth = 0; (uint)at < (uint)json.Length; )

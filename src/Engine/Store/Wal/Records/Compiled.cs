@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace GrainDb.Engine.Wal;
 
-/// <summary>How the runtime compiles the methods that a starting node calls for each record or version.</summary>
+/// <summary>How the runtime compiles the methods that a young node calls for each record or version.</summary>
 internal static class Compiled
 {
     /// <summary>
