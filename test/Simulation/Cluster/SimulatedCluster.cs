@@ -62,6 +62,9 @@ internal sealed class SimulatedCluster : IDisposable
     /// <summary>Gets the node that begins to write.</summary>
     public Action<string>? OnCatalogWrite { get; set; }
 
+    /// <summary>Stands in for the sagas of each node. Only a run whose commits change sagas sets it.</summary>
+    public Engine.Transactions.FormSagaWrites? FormSagaWrites { get; set; }
+
     public CatalogSnapshot Catalog => Checks.Newest;
 
     public bool HasFailed => World.Failures.Count > 0;

@@ -58,6 +58,7 @@ internal static class Commands
           --large       prints what a cluster of at least four nodes costs, idle and after the loss of a node
           --control     of the control plane; variants: see ControlFaults and FailoverFaults
           --requests    of clients on such nodes; variants: see RoutingFaults, CoordinatorFaults and ParticipantFaults
+          --steps       of services that commit steps of sagas; variants: see ParticipantFaults and CoordinatorFaults
           --leases      of many holders of leases; variants: see LeaseFaults
           --queries     of queries and indexes under writers; variants: see IndexFaults
           --deletions   the same beside deletions of intervals; variants: see DeletionFaults
@@ -120,6 +121,7 @@ internal static class Commands
                 "--deletions" => (control = (each, trace) => QueryRun.One(each, trace, withDeletions: true).Violation)
                     is not null,
                 "--merges" => (control = (each, trace) => WindowRun.One(each, trace).Violation) is not null,
+                "--steps" => (control = Steps.StepRun.One) is not null,
                 "--claims" => (control = ClaimRun.One) is not null,
                 "--backups" => (control = (each, trace) => BackupRun.One(each, trace).Violation) is not null,
                 "--eventual" => isEventual = true,

@@ -80,6 +80,7 @@ internal sealed class NodeProcess
                 TransportOf = transport.Of,
                 Carrier = transport,
                 EventualCarrier = Calls,
+                FormSagaWrites = (changes, read, budget) => cluster.FormSagaWrites!(changes, read, budget),
                 Secrets = () => (ulong)random.NextInt64(),
                 MeasureRequestCost = static _ => 0.25,
                 Processors = new(Name, Count: 1, () => machine.ProcessorTime),

@@ -11,7 +11,7 @@ internal static class CoordinatorFaults
 #else
     public const bool // false, so that the compiler leaves their branches out
 #endif
-        // The commit of a saga's step does not validate the record that it has only read.
+        // The commit of a saga's step validates the record that it has only read just with serializable isolation.
         UncheckedStepRecords = new(),
         // The coordinator tells participants of the commit before it is decided.
         ResolveBeforeDecision = new(),

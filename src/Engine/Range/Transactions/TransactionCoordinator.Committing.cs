@@ -172,7 +172,7 @@ internal sealed partial class TransactionCoordinator
         if (failure is not null)
             return ReadResult.Failed(failure);
         var routed = RoutingKey.Of(routes!.Keyspace.Partitioning, key);
-        var purpose = CoordinatorFaults.UncheckedStepRecords ? ReadPurpose.Write : ReadPurpose.Check;
+        var purpose = CoordinatorFaults.UncheckedStepRecords ? ReadPurpose.Value : ReadPurpose.Check;
         return await _reads.ReadAsync(keyspace, routed, purpose, budget, CancellationToken.None);
     }
 
