@@ -54,6 +54,13 @@ crash() { # name
     wait "${pids[$1]}" 2>/dev/null || true
 }
 
+ask() { curl --no-progress-meter --max-time "$hanging_seconds" "$@"; }
+
+statuses() { # curl's arguments: sends all requests at once, and counts each status, as in "5x200 15x429"
+    ask --parallel --parallel-immediate --write-out '%{stderr}%{http_code}\n' "$@" 2>&1 >/dev/null |
+        sort | uniq -c | awk '{ print $1 "x" $2 }' | paste -sd ' '
+}
+
 take_port() { take_ports 1; }
 
 take_ports() { # count: sets $port to the first of some in a row, which no other check or test takes until this one ends

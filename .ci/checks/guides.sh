@@ -12,7 +12,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 pages=(
     src/Client/README.md
     docs/{keys,changing-classes,transactions,consistency,queries,unique-values,changes}.md
-    docs/{leases,sagas,saga-steps,eventual,regions,homes}.md
+    docs/{leases,saga-steps,eventual,regions,homes}.md
     src/{Orleans,EventSourcing,Server,DataProtection,AspNetCore}/README.md
     docs/reference/{http,idempotency-keys,queries,sagas}.md
 )

@@ -1,51 +1,32 @@
-using GrainDb.Server;
+using GrainDb.Client;
 using GrainDb.Shop;
 
 var builder = WebApplication.CreateBuilder(args);
-if (builder.Configuration.GetValue<bool>("HasNode"))
-{
-    builder.UseOrleans(silo =>
-        silo.UseLocalhostClustering(builder.Configuration.GetValue<int>("SiloPort"), gatewayPort: 0)
-            .AddGrainDb(builder.Configuration.GetSection("GrainDb").Bind)
-            .AddReservations()
-    );
-}
-else
-{
-    builder.Services.AddGrainDbClient("graindb");
-}
-
-builder.Services.AddSingleton<Store>();
+builder.Services.AddGrainDbClient("graindb");
+builder.Services.AddSingleton<Store>().AddProblemDetails();
 
 var app = builder.Build();
-app.UseFileServer();
+app.UseExceptionHandler(new ExceptionHandlerOptions { StatusCodeSelector = StatusOf });
+app.MapPost("/articles/{item}", Articles.DeliverAsync);
+app.MapGet("/articles/{item}", Articles.GetAsync);
+app.MapPut("/orders/{id}", Orders.PlaceAsync);
+app.MapPost("/orders/{id}/confirm", Orders.ConfirmAsync);
+app.MapPost("/orders/{id}/cancel", Orders.CancelAsync);
+app.MapGet("/orders/{id}", Orders.GetAsync);
+app.MapGet("/orders", Orders.ListAsync);
 
-app.MapPost("/stock/{item}", async (Store store, string item, int add) =>
-    add > 0 ? Results.Ok(await store.RestockAsync(item, add)) : Results.BadRequest("add must be at least 1")
-);
-
-app.MapGet("/stock", (Store store, HttpContext context) =>
-{
-    // The stream has no end, and the shop must not wait for one when it stops.
-    context.Response.RegisterForDispose(app.Lifetime.ApplicationStopping.Register(context.Abort));
-    return TypedResults.ServerSentEvents(store.FollowStockAsync(context.RequestAborted));
-});
-
-app.MapPut("/orders/{id}", async (Store store, string id, Order order) => order
-        is not { Item.Length: > 0, Quantity: > 0 }
-        ? Results.BadRequest("an order needs an item, and a quantity of at least 1")
-        : await store.PlaceAsync(id, order) switch
-        {
-            Placement.Placed => Results.Created((string?)null, order),
-            Placement.PlacedBefore => Results.Ok(order),
-            Placement.SoldOut => Results.Conflict("sold out"),
-            _ => Results.UnprocessableEntity("another order has this id"),
-        });
-
-app.MapGet("/orders/{id}", async (Store store, string id) =>
-    await store.FindAsync(id) is { } order ? Results.Ok(order) : Results.NotFound()
-);
-
-app.MapReservations();
+var store = app.Services.GetRequiredService<Store>();
+await store.PrepareAsync();
+OrderSaga.MapSteps(app, store);
+await OrderSaga.DefineAsync(app.Services.GetRequiredService<GrainDbClient>());
 
 await app.RunAsync();
+
+// Only a delivery is unsafe to retry, so a customer gets 503 also if the outcome is unknown.
+static int StatusOf(Exception exception) =>
+    exception switch
+    {
+        GrainDbException { Code: "invalid_request" } => StatusCodes.Status400BadRequest,
+        GrainDbException => StatusCodes.Status503ServiceUnavailable,
+        _ => StatusCodes.Status500InternalServerError,
+    };

@@ -1,67 +1,51 @@
-using System.Runtime.CompilerServices;
 using GrainDb.Client;
 
 namespace GrainDb.Shop;
 
-internal sealed record Order(string Item, int Quantity);
+/// <summary>What a customer orders. Without an address, the customer collects it.</summary>
+internal sealed record Basket(string Customer, string Item, int Quantity, string? Address = null);
 
-internal sealed record Stock(string Item, long Left);
+/// <summary>Its status goes from <c>placed</c> over <c>accepted</c> to <c>completed</c> or <c>cancelled</c>.</summary>
+internal sealed record Order(string Id, Basket Basket, DateTimeOffset Placed, string Status, string? Reason = null);
 
-internal enum Placement
-{
-    Placed,
-    PlacedBefore,
-    SoldOut,
-    IdTaken,
-}
+internal sealed record Article(decimal Price, long Left);
 
-/// <summary>Orders and stock. All state is in the database, so any number of shops can run side by side.</summary>
+/// <summary>The shop's keyspace. All state is there, so any number of shops can run side by side.</summary>
 internal sealed class Store(GrainDbClient db)
 {
-    public const string OrderPrefix = "shop/orders/";
-    public const string StockPrefix = "shop/stock/";
+    public const string OrderPrefix = "orders/";
+    private const string Name = "shop";
 
-    private readonly Keyspace<Order> _orders = db.Keyspace<Order>("default");
-    private readonly Keyspace<long> _stock = db.Keyspace<long>("default");
+    public Keyspace<Order> Orders { get; } = db.Keyspace<Order>(Name);
+    public Keyspace<Article> Articles { get; } = db.Keyspace<Article>(Name);
 
-    public async Task<Stock> RestockAsync(string item, int quantity) =>
-        new(item, await _stock.IncrementAsync(StockPrefix + item, quantity));
+    public static Key OrderKey(string id) => OrderPrefix + id;
 
-    public async Task<Order?> FindAsync(string id) => (await _orders.GetAsync(OrderPrefix + id))?.Value;
+    public static Key ArticleKey(string item) => "articles/" + item;
 
-    /// <summary>
-    /// Stores the order and takes its stock, or does neither. The buyer chooses the id, so an order that is sent twice
-    /// is sold once.
-    /// </summary>
-    public async Task<Placement> PlaceAsync(string id, Order order)
+    /// <summary>Creates what is missing. Every shop calls it at each start.</summary>
+    public async Task PrepareAsync()
     {
-        var (orderKey, stockKey) = (OrderPrefix + id, StockPrefix + order.Item);
-        var sale = await db.TransactAsync(
-            new TransactionRequest()
-                .CheckExists(_orders, orderKey, exists: false)
-                .CheckAtLeast(_stock, stockKey, order.Quantity)
-                .Read(_orders, orderKey)
-                .Increment(_stock, stockKey, -order.Quantity)
-                .Put(_orders, orderKey, order)
-        );
-        if (sale.IsCommitted)
-            return Placement.Placed;
-        if (sale.Get(_orders, orderKey) is not { } earlier)
-            return Placement.SoldOut;
-        return earlier.Value == order ? Placement.PlacedBefore : Placement.IdTaken;
+        await db.CreateKeyspaceAsync(Name);
+        await Orders.CreateIndexAsync("by-customer", OrderPrefix, [o => o.Basket.Customer, o => o.Placed]);
     }
 
-    /// <summary>
-    /// The present stock and then every change. The watch begins at the scan's snapshot, so no sale falls between them.
-    /// </summary>
-    public async IAsyncEnumerable<Stock> FollowStockAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    public async Task<Order?> FindOrderAsync(Transaction txn, string id) =>
+        (await txn.GetAsync(Orders, OrderKey(id)))?.Value;
+
+    public async Task<Article?> FindArticleAsync(Transaction txn, string item) =>
+        (await txn.GetAsync(Articles, ArticleKey(item)))?.Value;
+
+    public async Task<Order> SetStatusAsync(Transaction txn, string id, string status, string? reason = null)
     {
-        var scan = _stock.ScanAsync(KeyRange.Prefix(StockPrefix));
-        await foreach (var entry in scan.WithCancellation(cancellationToken))
-            yield return new(ItemOf(entry.Key), entry.Value);
-        await foreach (var change in _stock.WatchAsync(StockPrefix, scan.ReadTimestamp, cancellationToken))
-            yield return new(ItemOf(change.Key), change.Value);
+        var order = (await FindOrderAsync(txn, id))! with { Status = status, Reason = reason };
+        await txn.PutAsync(Orders, OrderKey(id), order);
+        return order;
     }
 
-    private static string ItemOf(Key key) => key.ToString()[StockPrefix.Length..];
+    public async Task AddStockAsync(Transaction txn, string item, int pieces)
+    {
+        var article = (await FindArticleAsync(txn, item))!;
+        await txn.PutAsync(Articles, ArticleKey(item), article with { Left = article.Left + pieces });
+    }
 }
