@@ -28,8 +28,6 @@ database=http://127.0.0.1:$port
 addresses="s|\(http://\)\?localhost:8080|$database|g"
 addresses+="; s|\(http://\)\?localhost:8081|http://127.0.0.1:$((port + 1))|g"
 take_port
-addresses+="; s|localhost:5100|127.0.0.1:$port|g"
-take_port
 addresses+="; s|siloPort: 11201|siloPort: $port|"
 addresses+="; s|UseLocalhostClustering()|UseLocalhostClustering($port, gatewayPort: 0)|"
 export PATH=$root/src/Silo/bin/Debug/net11.0:$PATH GRAINDB_ENDPOINT=$database
@@ -91,7 +89,6 @@ run() { # the examples of $page
     cd "$(mktemp -d -p "$scratch")"
     data=$PWD.data
     read -ra options <<<"$(sed -n 's/--data [^ ]*//; s|^dotnet run --project src/Silo -- ||p' "$root/$page")"
-    [ "${options[0]:-}" != --config ] || code_of "$page" json >"${options[1]}"
     restart_database graindb "${options[@]}"
     run_commands "$page" "$(<"$files.before")"
     run_program
