@@ -57,7 +57,8 @@ build() { # one program for all pages, whose argument chooses the page
         echo '<InvariantGlobalization>true</InvariantGlobalization><NuGetAudit>false</NuGetAudit>'
         echo '<RunAnalyzers>false</RunAnalyzers><StaticWebAssetsEnabled>false</StaticWebAssetsEnabled>'
         echo '</PropertyGroup><ItemGroup>'
-        for project in "$root"/src/{Client,AspNetCore,DataProtection,Server,Orleans,Streaming,EventSourcing,Testing}/*.csproj; do
+        for project in "$root"/src/{Client,AspNetCore,DataProtection,Server}/*.csproj \
+            "$root"/src/{Orleans,Streaming,EventSourcing,Testing}/*.csproj; do
             echo "<ProjectReference Include=\"$project\" />"
         done
         echo '<PackageReference Include="Microsoft.Orleans.Server" />'

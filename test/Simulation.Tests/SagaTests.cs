@@ -50,7 +50,7 @@ public sealed class SagaTests
     }
 
     [Fact]
-    public void No_seed_breaks_a_promise_if_transactions_append_beside_the_activations()
+    public void Promises_hold_if_transactions_append_beside_the_activations()
     {
         var results = Run(Some, usesTransactions: true);
 
