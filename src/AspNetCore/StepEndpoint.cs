@@ -60,14 +60,14 @@ internal sealed class StepEndpoint(GrainDbClient db, ILogger logger)
 
     private async Task<IResult> RespondAsync(StepRequest request, HttpContext http)
     {
-        if (!_steps.Exists(step => step.Names.Action == request.Action || step.Names.Compensation == request.Action))
-            return Missing();
         try
         {
             if (await db.Backend.Steps.BeginAsync(request, http.RequestAborted) is not { } work)
                 return Results.NoContent();
+
+            // By its action alone, because a running saga may know the compensation by a former name.
             var step = Find(work.Service, work.Action);
-            return step is null || (work.Undo && step.Names.Compensation != request.Action)
+            return step is null || (work.Undo && step.Names.Compensation is null)
                 ? Missing()
                 : await RunAsync(step, request, work, http);
         }

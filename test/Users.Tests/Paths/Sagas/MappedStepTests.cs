@@ -94,6 +94,22 @@ public abstract class MappedStepTests(StepCluster cluster, GrainDbClient db) : I
     }
 
     [Fact]
+    public async Task A_saga_that_knows_the_compensation_by_a_former_name_is_still_undone()
+    {
+        await db.Backend.Steps.RegisterAsync(new("shop", "take", "former", IsTransactional: true), Token);
+        await DefineAsync(
+            "renamed",
+            """{"name":"take","service":"shop","action":"take","compensation":"former"}""",
+            """{"name":"more","service":"shop","action":"take","kind":"pivot"}"""
+        );
+        await db.Backend.Steps.RegisterAsync(new("shop", "take", "return", IsTransactional: true), Token);
+
+        var saga = await RunAsync("renamed", pieces: 6);
+
+        Assert.Equal(("compensated", 10L), (saga.Status, await LeftAsync()));
+    }
+
+    [Fact]
     public async Task A_rejection_whose_response_was_lost_is_still_a_rejection_after_a_delivery()
     {
         _network = async send =>
@@ -273,7 +289,7 @@ public abstract class MappedStepTests(StepCluster cluster, GrainDbClient db) : I
     [Fact]
     public async Task A_writer_cannot_record_the_outcome_of_an_action_that_is_not_transactional()
     {
-        cluster.Bank.Disconnect();
+        cluster.Bank.Respond(_ => new(HttpStatusCode.BadRequest)); // so the step stays scheduled
         await DefineAsync("listing", """{"name":"old","service":"bank","action":"listed","compensation":"unlist"}""");
         await db.Sagas.StartAsync("listing", _id, Token);
         var started = await db.Sagas.HistoryAsync(_id, Token).FirstAsync(Token);
@@ -285,7 +301,6 @@ public abstract class MappedStepTests(StepCluster cluster, GrainDbClient db) : I
         await RefusedAsync("not registered as transactional", () =>
             db.TransactAsync(txn => txn.CompleteStepAsync(call, default, Token), null, Token)
         );
-        await db.Sagas.CloseAsync(_id, "enough", Token);
     }
 
     [Fact]
