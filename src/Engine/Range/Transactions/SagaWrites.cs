@@ -44,19 +44,19 @@ internal sealed record SagaWrites(
 
     public bool WritesTo(string keyspace) => Writes.Any(each => each.Keyspace == keyspace);
 
+    /// <summary>Whether the node has decided the writes of a keyspace, so that no earlier read has a part.</summary>
+    public bool Owns(string keyspace) => WritesTo(keyspace) || Records.Any(record => record.Keyspace == keyspace);
+
     /// <summary>
     /// Removes the keys of sagas from a conflict. The client would claim them, and a claimed key is read in the
     /// snapshot, so its next attempt would lose against any append since its begin.
     /// </summary>
     public CommitOutcome HideKeys(CommitOutcome outcome)
     {
-        if (outcome.Failure is not { } failure || !failure.Keys.Any(IsOwn))
+        if (outcome.Failure is not { } failure || !failure.Keys.Any(key => Owns(key.Keyspace)))
             return outcome;
-        ConflictKey[] others = [.. failure.Keys.Where(key => !IsOwn(key))];
+        ConflictKey[] others = [.. failure.Keys.Where(key => !Owns(key.Keyspace))];
         var detail = others is [] ? "a saga or its step has gone on during the commit; try again" : failure.Detail;
         return outcome with { Failure = failure with { Keys = others, Detail = detail } };
     }
-
-    private bool IsOwn(ConflictKey key) =>
-        WritesTo(key.Keyspace) || Records.Any(record => record.Keyspace == key.Keyspace);
 }

@@ -371,7 +371,8 @@ internal sealed partial class TransactionCoordinator
                 {
                     Transaction = of.Id,
                     ReadTimestamp = isOfSagas && Reads is null ? Timestamp.Later(snapshot, of._sagas.ReadAt) : snapshot,
-                    UnchangedSince = Writes.Count > 0 && !isOfSagas ? unchangedSince : Timestamp.Zero,
+                    UnchangedSince =
+                        Writes.Count > 0 && !of._sagas.Owns(keyspace.Name) ? unchangedSince : Timestamp.Zero,
                     Deadline = TransactionDeadline.Of(of.Id),
                     Generation = 0,
                     Writes = [.. Writes],

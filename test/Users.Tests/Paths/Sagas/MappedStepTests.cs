@@ -88,7 +88,7 @@ public abstract class MappedStepTests(StepCluster cluster, GrainDbClient db) : I
 
         Assert.Equal(("compensated", "more was rejected: out of stock"), (saga.Status, saga.Reason));
         Assert.Equal(10, await LeftAsync());
-        var cause = Assert.Single(_causes)!;
+        var cause = _causes.Last()!; // a conflict runs the function again
         Assert.Equal(("rejected", "more", "out of stock"), (cause.Kind, cause.Step, cause.Reason));
         Assert.Equal(2, cause.Details?.GetProperty("missingPieces").GetInt32());
     }
