@@ -222,7 +222,7 @@ internal sealed class RestoreSteps(
     }
 
     private bool IsData(KeyspaceDescriptor keyspace, MvccRow row) =>
-        keyspace.Name != SystemKeyspaces.Sagas
+        !SystemKeyspaces.HasSagas(keyspace.Name)
         || !(
             SagaKeys.IsDerived(row.Key.Span) // the mark of a bucket outlives its sagas
             || builtIn.Any(definition =>
