@@ -97,8 +97,13 @@ public static class GrainDbSagaSteps
     {
         ArgumentNullException.ThrowIfNull(routes);
         ArgumentNullException.ThrowIfNull(pattern);
-        ArgumentException.ThrowIfNullOrEmpty(step.Names.Service, "service");
-        ArgumentException.ThrowIfNullOrEmpty(step.Names.Action, "action");
+        RequireNames(step.Names.Service, step.Names.Action);
         return Mapped.GetValue(routes, static key => new(key)).Add(pattern, step);
+    }
+
+    private static void RequireNames(string service, string action)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(service);
+        ArgumentException.ThrowIfNullOrEmpty(action);
     }
 }

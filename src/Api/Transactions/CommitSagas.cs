@@ -5,7 +5,6 @@ using System.Text.Json;
 using GrainDb.Api.Access;
 using GrainDb.Api.Requests;
 using GrainDb.Api.Sagas;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Api.Transactions;

@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using System.Diagnostics;
-using System.Diagnostics.Metrics;
 using GrainDb.Engine.Metrics;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
@@ -32,7 +31,7 @@ internal sealed class SagaCalls(
 
     private static readonly Backoff JoinPauses = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1));
 
-    private readonly Meter _meter = CreateMeter(node.Name, limiter);
+    private readonly LivingGauges _meter = CreateMeter(node.Name, limiter);
 
     public void Dispose() => _meter.Dispose();
 
@@ -134,7 +133,7 @@ internal sealed class SagaCalls(
         }
     }
 
-    private static Meter CreateMeter(string node, CallLimiter limiter)
+    private static LivingGauges CreateMeter(string node, CallLimiter limiter)
     {
         var meter = ProcessMeter.OfNode(node);
         meter.CreateObservableGauge(

@@ -104,7 +104,8 @@ internal sealed class NewestSagasPage(SagaQuery query, string? cursor, CatalogSn
             && catalog?.FindActive(reader.Keyspace) is { } map
             && row.Value.Span.SequenceEqual(SagaIndexMark.Of(map.Keyspace));
         var byId = new List<ScanQuery>();
-        foreach (var hasEnded in new[] { false, true }.Where(_selection.Includes))
+        bool[] kinds = [false, true];
+        foreach (var hasEnded in kinds.Where(_selection.Includes))
         {
             var prefix = SagaKeys.IndexOf(bucket, hasEnded, query.Prefix ?? "");
             byId.Add(SagaListReader.QueryOf(prefix, mark.ReadTimestamp, SagaListPart.MaxRowsPerRead));
