@@ -2,7 +2,6 @@ using System.Text.Json;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Keyspaces;
-using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Simulation.Steps;
 
