@@ -12,7 +12,7 @@ public sealed class BrokenTransactionTests
     /// wrong with what they did. Nobody here is late by more than the time for which the abort at the anchor is
     /// remembered, so the deadline is never what stops him. Read-only transactions of the simulator do not ask the
     /// other nodes for their clocks. A request of recovery is too rarely later than a forgotten commit. The others
-    /// have scripts in BusyKeyTests, QueueingTests and PackedWritesTests, or mixes in ClaimTests.
+    /// have scripts in BusyKeyTests, QueueingTests and PackedWritesTests, mixes in ClaimTests, or seeds in StepTests.
     /// </summary>
     private static readonly string[] NotHere =
     [
@@ -29,6 +29,7 @@ public sealed class BrokenTransactionTests
         nameof(TransactionFaults.ReadBelowEarlierIntent),
         nameof(TransactionFaults.ReadPastPrepare),
         nameof(TransactionFaults.PackedPastIntent),
+        nameof(CoordinatorFaults.UncheckedStepRecords),
     ];
 
     [LongTheory]

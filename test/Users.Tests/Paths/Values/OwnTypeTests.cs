@@ -49,6 +49,7 @@ public sealed partial class OwnTypeTests(Databases databases)
             Steps = [Step],
         },
         Step,
+        new CompensationCause("k", "s", "r", Step.Input),
         new SagaListItem("i", "d", 1, "s", true, "s", "r", Time, Time),
         new SagaFilter
         {
