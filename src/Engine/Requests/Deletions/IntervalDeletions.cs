@@ -57,7 +57,15 @@ internal sealed class IntervalDeletions(
         var samePlace = interval.ResumeKey ?? [];
 
         // The two ways keep an idempotency key in different ranges, so a node that has just started must not guess.
-        var view = catalog.Current ?? await catalog.RefreshAsync(cancellationToken);
+        if (catalog.Current is null)
+            await catalog.TryRefreshAsync(budget.Left, time, cancellationToken);
+        var view = catalog.Current
+            ?? throw new GrainDbException(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    "this node has just started, and has not read the catalog yet"
+                )
+            );
         return first is { } key && RunsAtLeader(view, keyspace, interval)
             ? await AskLeaderAsync(key)
             : await ScanAsync();
@@ -79,7 +87,13 @@ internal sealed class IntervalDeletions(
         async Task<DeletionStep> ScanAsync()
         {
             var query = interval with { Limit = Math.Max(1, capacity.DeletionKeys / LeaderKeysPerScannedKey) };
-            var page = await keys.ScanAsync(keyspace, query, ReadConsistency.Linearizable, timeout, cancellationToken);
+            var page = await keys.ScanAsync(
+                keyspace,
+                query,
+                ReadConsistency.Linearizable,
+                budget.Left,
+                cancellationToken
+            );
             var found = page.OrThrow().Items.Select(row => row.Key).ToList();
 
             // A repetition finds other keys. So each attempt also deletes the interval's first possible key, whose
