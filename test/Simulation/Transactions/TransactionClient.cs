@@ -207,9 +207,14 @@ internal sealed partial class TransactionClient
         if (session.IsSound)
         {
             session.UnchangedSince = outside.ReadTimestamp;
+
+            // The outside read is no step of the history: it may be older than the snapshot, and the commit then fails.
             Append(outsideKey, outside.Found ? Encoding.UTF8.GetString(outside.Value.Span) : null);
             if (firstKey != outsideKey)
+            {
+                session.Did(TransactionStep.ReadList(firstKey, ListText.Read(first)));
                 Append(firstKey, first);
+            }
         }
 
         await session.CommitAsync(isSentTwice: _random.Next(4) == 0);
@@ -218,7 +223,6 @@ internal sealed partial class TransactionClient
         void Append(string key, string? list)
         {
             var element = Recorder.NextElement();
-            session.Did(TransactionStep.ReadList(key, ListText.Read(list)));
             session.Write(key, ListText.Append(list, element));
             session.Did(TransactionStep.Append(key, element));
         }
