@@ -177,6 +177,7 @@ public sealed partial class OwnTypeTests(Databases databases)
     [JsonSerializable(typeof(Siblings<int>))]
     [JsonSerializable(typeof(KeyspaceInfo))]
     [JsonSerializable(typeof(Saga))]
+    [JsonSerializable(typeof(CompensationCause))]
     [JsonSerializable(typeof(SagaListItem))]
     [JsonSerializable(typeof(SagaFilter))]
     [JsonSerializable(typeof(TransactionOptions))]
