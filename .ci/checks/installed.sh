@@ -113,11 +113,12 @@ rm Program.cs
 dotnet add package xunit.v3 --no-restore \
     --version "$(sed -n 's/.*"xunit.v3" Version="\([^"]*\)".*/\1/p' "$root/Directory.Packages.props")"
 type_in GrainDb.Testing dotnet
-blocks GrainDb.Testing csharp 1 >BasketTests.cs
+blocks GrainDb.Testing csharp 'text !~ /TestSagaService/' >BasketTests.cs
+blocks GrainDb.Testing csharp 'text ~ /TestSagaService/' >OrderTests.cs
 dotnet build
 timeout "$hanging_seconds" dotnet run --no-build >"$scratch/tests.log" 2>&1 ||
     fail "the example of GrainDb.Testing failed"
-grep 'Total: 1,' "$scratch/tests.log" || fail "the example of GrainDb.Testing did not run"
+grep 'Total: 2,' "$scratch/tests.log" || fail "the example of GrainDb.Testing did not run"
 
 echo "--- GrainDb.Server, after $SECONDS s"
 mkdir "$scratch/silo" && cd "$scratch/silo"
