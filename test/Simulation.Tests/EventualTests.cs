@@ -54,6 +54,13 @@ public sealed class EventualTests
     }
 
     [Fact, OnlyInCi]
+    public void A_replica_whose_hints_are_lost_serves_reads_and_catches_up_while_another_is_cut_off()
+    {
+        var results = Run(Few, EventualScenario.LostHints, policy: null);
+        Progress.Exceeds(Few * 30, results.Sum(result => result.Succeeded), "operations succeeded");
+    }
+
+    [Fact, OnlyInCi]
     public void No_seed_with_regions_breaks_a_promise()
     {
         var results = Run(Few, EventualScenario.Regions, policy: null);
@@ -95,6 +102,7 @@ public sealed class EventualTests
     [InlineData(nameof(EventualFaults.KeepActor), nameof(EventualScenario.LostWitness), Lost, 1)]
     [InlineData(nameof(EventualFaults.TrustShortLog), nameof(EventualScenario.LostWitness), Lost, 2)]
     [InlineData(nameof(EventualFaults.DropHint), nameof(EventualScenario.LostCoordinator), Lost, 1)]
+    [InlineData(nameof(EventualFaults.ForgetMissed), nameof(EventualScenario.LostHints), "no comparison brings", 1)]
     [InlineData(nameof(EventualFaults.MintTwice), nameof(EventualScenario.Crowd), Dots, 1)]
     [InlineData(nameof(EventualFaults.CollectEarly), nameof(EventualScenario.Forgetting), Back, 1)]
     [InlineData(nameof(EventualFaults.IgnoreEpoch), nameof(EventualScenario.Forgetting), Back, 50)]

@@ -21,6 +21,8 @@ internal static class EventualFaults
         TrustShortLog = new(),
         // A hint is acknowledged and not kept.
         DropHint = new(),
+        // No comparison follows a state that a replica has missed, and for which nobody keeps a hint.
+        ForgetMissed = new(),
         // A put that got no answer is sent to another replica, which mints a dot of its own.
         MintTwice = new(),
         // Tombstones go with the first round that reached anybody.

@@ -104,7 +104,6 @@ internal sealed class PartitionParts
             StatesExport export => Answers.ExportAsync(partition, export),
             RoundRequest round => Answers.StepAsync(partition, round),
             RequestQuery query => Answers.FindRequestAsync(partition, query),
-            MarkRequest mark => Answers.MarkForRepairAsync(partition, mark.Replica),
             DismissRequest dismiss => Answers.DismissAsync(partition, dismiss.Key, dismiss.Winner),
             CompareRequest => Task.FromResult(Repair.Request(partition)),
             Hint hint => Hints.StoreAsync(hint),

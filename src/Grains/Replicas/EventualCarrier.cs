@@ -36,7 +36,6 @@ internal sealed class EventualCarrier(IGrainFactory grains) : IEventualCarrier
             StatesExport export => On(node, partition).ExportAsync(export),
             RoundRequest round => On(node, partition).StepAsync(round),
             RequestQuery query => On(node, partition).FindRequestAsync(query),
-            MarkRequest mark => On(node, partition).MarkForRepairAsync(mark.Replica),
             DismissRequest dismiss => On(node, partition).DismissAsync(dismiss.Key, dismiss.Winner),
             CompareRequest => On(node, partition).CompareAsync(),
             Hint hint => grains.GetGrain<INodeGrain>(node).StoreHintAsync(hint),

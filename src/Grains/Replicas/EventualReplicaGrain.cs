@@ -76,7 +76,11 @@ internal sealed class EventualReplicaGrain(
 
     public Task<RequestAnswer> FindRequestAsync(RequestQuery query) => answers.FindRequestAsync(_partition, query);
 
-    public Task<bool> MarkForRepairAsync(Guid replica) => answers.MarkForRepairAsync(_partition, replica);
+    public Task<bool> MarkForRepairAsync(Guid replica)
+    {
+        antiEntropy.Request(_partition);
+        return Task.FromResult(true);
+    }
 
     public Task<bool?> DismissAsync(ReadOnlyMemory<byte> key, Dot winner) =>
         answers.DismissAsync(_partition, key, winner);

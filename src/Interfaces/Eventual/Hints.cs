@@ -24,7 +24,7 @@ public enum HintOutcome : byte
     /// <summary>The node stored it durably.</summary>
     Stored,
 
-    /// <summary>The node has too many hints. It notes that the target needs a repair.</summary>
+    /// <summary>The node has too many hints, or no free memory.</summary>
     OverQuota,
 
     /// <summary>The node no longer accepts hints of this epoch for the partition.</summary>

@@ -55,8 +55,8 @@ public interface IEventualReplicaGrain : IGrainWithStringKey
     Task<RequestAnswer> FindRequestAsync(RequestQuery query);
 
     /// <summary>
-    /// Tells a replica that it may lack writes. Returns whether it noted that durably; false if this node has another
-    /// replica.
+    /// Nodes of 0.7.0 call this when they have lost hints for the replica, and repeat it until they get true. It only
+    /// schedules a comparison, and always returns true.
     /// </summary>
     /// <param name="replica">Incarnation of the intended replica.</param>
     [Alias("mark-for-repair"), ResponseTimeout("00:00:05")]

@@ -24,7 +24,11 @@ internal sealed class EventualTrio
     private readonly Dictionary<string, FaultyFileSystem> _disks = [];
     private int _rounds;
 
-    public EventualTrio(ConflictPolicy policy = ConflictPolicy.Siblings, PartitionConfiguration? configuration = null)
+    public EventualTrio(
+        ConflictPolicy policy = ConflictPolicy.Siblings,
+        PartitionConfiguration? configuration = null,
+        long maxHintBytes = HintStoreOptions.DefaultMaxBytes
+    )
     {
         Policy = policy;
         Configuration = configuration ?? Configuration;
@@ -33,7 +37,7 @@ internal sealed class EventualTrio
             _disks[node] = new FaultyFileSystem();
             Clocks[node] = new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset);
             Hints[node] = HintStore.Open(
-                new("/hints", IdOf(node).Id, ReplicaRig.Small, GroupCommitOptions.Default),
+                new("/hints", IdOf(node).Id, ReplicaRig.Small, GroupCommitOptions.Default) { MaxBytes = maxHintBytes },
                 _disks[node],
                 Clocks[node],
                 _work.Enqueue
@@ -68,7 +72,7 @@ internal sealed class EventualTrio
     /// <summary>Messages that arrived, by type.</summary>
     public List<object> Messages { get; } = [];
 
-    /// <summary>Replicas of other regions that missed a state and got no hint.</summary>
+    /// <summary>Replicas that missed a state and got no hint.</summary>
     public List<ReplicaDescriptor> Missed { get; } = [];
 
     public EventualOptions Options { get; set; } = EventualOptions.Default with { BytesPerSecond = int.MaxValue };
@@ -155,7 +159,8 @@ internal sealed class EventualTrio
     public static IEnumerable<string> Values(EventualReadResult result) =>
         result.State.IsEmpty ? [] : Values(DottedSetCodec.Decode(result.State));
 
-    public PartitionRepair Repair(string node) => new(Replica(node), new Links(this, node), Options, Time);
+    public PartitionRepair Repair(string node, bool waitsForRepairs = false) =>
+        new(Replica(node), new Links(this, node), Options, Time) { WaitsForRepairs = waitsForRepairs };
 
     public ExchangeReport Exchange(string node, string partner) =>
         Run(
@@ -190,8 +195,6 @@ internal sealed class EventualTrio
     public HandoffReport HandOff(string node, ReplicaDescriptor target) =>
         Run(NewHandoff(node).RunAsync(target, CancellationToken.None));
 
-    public void TellLost(string node) => Run(TellLostAsync(node, CancellationToken.None));
-
     /// <summary>Runs all work, and lets time pass, until the task is complete.</summary>
     public T Run<T>(Task<T> task)
     {
@@ -210,12 +213,6 @@ internal sealed class EventualTrio
     {
         while (_work.TryDequeue(out var work))
             work();
-    }
-
-    public async Task<bool> TellLostAsync(string node, CancellationToken cancellationToken)
-    {
-        await NewHandoff(node).TellLostAsync(cancellationToken);
-        return true;
     }
 
     private Handoff NewHandoff(string node) =>
@@ -252,13 +249,8 @@ internal sealed class EventualTrio
         public Task<RequestAnswer?> FindRequestAsync(RangeId partition, ReplicaDescriptor to, RequestQuery query) =>
             CallAsync(to, query, replica => Task.FromResult(replica.FindRequest(query)));
 
-        public async Task<bool?> MarkForRepairAsync(RangeId partition, ReplicaDescriptor to) =>
-            await CallAsync<string>(to, "mark", async replica =>
-                await replica.MarkForRepairAsync() ? "noted" : "failed"
-            )
-                is { } answer
-                ? answer == "noted"
-                : null;
+        public Task<StatesPage?> ExportAsync(RangeId partition, ReplicaDescriptor to, StatesExport request) =>
+            CallAsync(to, request, replica => Task.FromResult(replica.Export(request)));
 
         public async Task<HintAnswer?> StoreHintAsync(string node, Hint hint) =>
             IsCut(node) ? null : await trio.Hints[node].StoreAsync(hint);

@@ -1,5 +1,7 @@
 using System.Text;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Memory;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Time;
@@ -16,6 +18,7 @@ public sealed class HintStoreTests
 {
     private const int MaxTargetBytes = 10_000;
 
+    private static readonly Guid LogId = new(9, 0, 0, new byte[8]);
     private static readonly RangeId Partition = new(7);
     private static readonly ReplicaDescriptor Target = new("node2", new Guid(2, 0, 0, new byte[8]));
     private static readonly ReplicaDescriptor Another = new("node3", new Guid(3, 0, 0, new byte[8]));
@@ -42,7 +45,7 @@ public sealed class HintStoreTests
     public void Hints_that_were_released_do_not_come_back_and_the_log_is_let_go()
     {
         var disk = NewDisk();
-        var store = Open(disk);
+        var store = Open(disk, HintStoreOptions.DefaultMaxBytes);
         for (var round = 0; round < 30; round++)
         {
             for (var hint = 0; hint < 20; hint++)
@@ -56,31 +59,68 @@ public sealed class HintStoreTests
         Assert.True(disk.UsedBytes < 100_000, $"{disk.UsedBytes} bytes");
         var again = Open(disk.AfterPowerLoss(CrashOutcome.LoseUnsynced));
         Assert.Equal(["0.0"], KeysOf(again.Peek(Target.Id, int.MaxValue)));
-        Assert.Equal(store.Bytes, again.Bytes);
+        Assert.Equal(store.AllocatedBytes, again.AllocatedBytes);
     }
 
     [Fact]
-    public void Beyond_the_quota_a_hint_is_refused_and_the_target_is_remembered_until_it_knows()
+    public void Beyond_the_quota_a_hint_is_refused_and_nothing_is_written()
     {
         var disk = NewDisk();
         var store = Open(disk);
-        for (var hint = 0; hint < 9; hint++)
+        for (var hint = 0; hint < 7; hint++)
             Keep(store, HintOf("k" + hint, 998));
+        var operations = disk.Operations;
 
         Assert.Equal(HintOutcome.OverQuota, Run(store.StoreAsync(HintOf("much", 2000))).Outcome);
-        Assert.Equal(HintOutcome.Stored, Run(store.StoreAsync(HintOf("other", 2000, Another))).Outcome);
-        disk = disk.AfterPowerLoss(CrashOutcome.LoseUnsynced);
-        var again = Open(disk);
-        Assert.Equal(new HintTarget(Partition, Target), Assert.Single(again.Lost));
 
-        Assert.True(Run(again.ToldAsync(new(Partition, Target))));
-        Assert.Empty(Open(disk.AfterPowerLoss(CrashOutcome.LoseUnsynced)).Lost);
+        Assert.Equal(operations, disk.Operations);
+        Assert.Equal(HintOutcome.Stored, Run(store.StoreAsync(HintOf("other", 2000, Another))).Outcome);
+    }
+
+    [Fact]
+    public void Small_hints_take_no_more_memory_than_the_quota()
+    {
+        var memory = new MemoryGuard("node1", long.MaxValue);
+        var store = Open(NewDisk(), memory: memory);
+
+        for (var hint = 0; hint < 200; hint++)
+            Run(store.StoreAsync(HintOf("k", 1)));
+
+        Assert.InRange(memory.UsedBytes, MaxTargetBytes * 9 / 10, MaxTargetBytes);
+        Assert.Equal(memory.UsedBytes, store.AllocatedBytes);
+    }
+
+    [Fact]
+    public void A_log_in_which_0_7_0_has_noted_lost_hints_opens_with_its_hints()
+    {
+        var disk = NewDisk();
+        var (target, block) = (new PayloadWriter(), new PayloadWriter());
+        target.Int64(Partition.Value);
+        target.Guid(Target.Id);
+        target.Sized("node2"u8);
+        block.Byte(2);
+        block.Sized(target.Written);
+        var now = new HybridLogicalClock(_time, HybridLogicalClock.DefaultMaxOffset).Now();
+        using (var log = WriteAheadLog.Open(ReplicaRig.Small, disk, "/hints", new RangeId(-1), LogId))
+        {
+            using var records = new WalBatch();
+            records.Add(HintRecordType.Lost, 0, new Epoch(1), new Lsn(1), now, target.Written);
+            records.Add(HintRecordType.Told, 0, new Epoch(1), new Lsn(2), now, target.Written);
+            records.Add(HintRecordType.Lost, 0, new Epoch(1), new Lsn(3), now, target.Written);
+            records.Add(HintRecordType.Keep, 0, new Epoch(1), new Lsn(4), now, StoredHint.Encode(now, HintOf("a", 9)));
+            log.Append(records);
+            using var checkpoint = log.BeginCheckpoint(new Lsn(1), default);
+            checkpoint.WriteBlock(block.Written);
+            checkpoint.Commit();
+        }
+
+        Assert.Equal(["a"], KeysOf(Open(disk).Peek(Target.Id, int.MaxValue)));
     }
 
     [Fact]
     public void A_full_flush_counts_the_quota_of_each_target_and_that_of_all()
     {
-        var store = Open(NewDisk());
+        var store = Open(NewDisk(), 5_000 * StoredHint.AllocatedBytesOf(HintOf("k", 1)));
         var third = new ReplicaDescriptor("node4", new Guid(4, 0, 0, new byte[8]));
         var targets = Enumerable
             .Repeat(Target, 6_000)
@@ -104,21 +144,24 @@ public sealed class HintStoreTests
     }
 
     [Fact]
-    public void Hints_that_grow_too_old_go_and_their_target_is_remembered()
+    public void All_hints_that_grow_too_old_go_at_once()
     {
-        var store = Open(NewDisk());
+        const int Old = 9_000;
+        var store = Open(NewDisk(), HintStoreOptions.DefaultMaxBytes);
         using var expired = new CountedDrops(DropInstruments.Hints);
-        Keep(store, HintOf("old", 10));
+        for (var hint = 0; hint < Old; hint++)
+            _ = store.StoreAsync(HintOf("old", 1, hint % 2 == 0 ? Target : Another));
+        Flush();
         _time.Advance(TimeSpan.FromHours(2));
         Keep(store, HintOf("new", 10));
         Assert.Equal(0, Run(store.AgeAsync()));
 
         _time.Advance(TimeSpan.FromHours(2));
-        Assert.Equal(1, Run(store.AgeAsync()));
+        Assert.Equal(Old, Run(store.AgeAsync()));
 
-        Assert.Equal(1, expired.Sum);
+        Assert.Equal(Old, expired.Sum);
         Assert.Equal(["new"], KeysOf(store.Peek(Target.Id, int.MaxValue)));
-        Assert.Equal(Target, Assert.Single(store.Lost).Target);
+        Assert.Equal(1, store.Count);
     }
 
     [Fact]
@@ -172,7 +215,7 @@ public sealed class HintStoreTests
         progress = new([], []);
         try
         {
-            var store = Open(disk);
+            var store = Open(disk, HintStoreOptions.DefaultMaxBytes);
             for (var step = 0; step < 40; step++)
             {
                 if (step % 13 == 12)
@@ -215,18 +258,14 @@ public sealed class HintStoreTests
     private static IEnumerable<string> KeysOf(IEnumerable<StoredHint> hints) =>
         hints.Select(hint => Encoding.UTF8.GetString(hint.Hint.Key.Span));
 
-    private HintStore Open(FaultyFileSystem disk)
+    private HintStore Open(FaultyFileSystem disk, long maxTargetBytes = MaxTargetBytes, MemoryGuard? memory = null)
     {
         _flushes.Clear();
-        var options = new HintStoreOptions(
-            "/hints",
-            new Guid(9, 0, 0, new byte[8]),
-            ReplicaRig.Small,
-            GroupCommitOptions.Default
-        )
+        var options = new HintStoreOptions("/hints", LogId, ReplicaRig.Small, GroupCommitOptions.Default)
         {
-            MaxTargetBytes = MaxTargetBytes,
-            MaxBytes = 2 * MaxTargetBytes,
+            MaxTargetBytes = maxTargetBytes,
+            MaxBytes = 2 * maxTargetBytes,
+            Memory = memory ?? MemoryGuard.Unlimited,
         };
         return HintStore.Open(
             options,

@@ -120,33 +120,21 @@ public sealed class RepairTests
         Assert.False(trio.Replica("node3").Standing.NeedsRepair);
     }
 
-    [LongFact]
-    public void A_target_beyond_the_quota_is_told_and_does_not_count_until_it_is_repaired()
+    [Fact]
+    public void A_replica_whose_hint_nobody_keeps_is_noted_for_a_comparison_and_counts_for_reads()
     {
-        var trio = new EventualTrio();
+        var trio = new EventualTrio(maxHintBytes: 1000);
         trio.Isolate("node3");
-        for (var write = 0; write < 40; write++)
-            trio.Write("node1", ReplicaRig.Put("k" + write, new string('x', 1 << 20)), EventualLevel.Quorum);
-        trio.Work();
-        Assert.Single(trio.Hints["node4"].Lost);
+        for (var write = 0; write < 3; write++)
+            trio.Write("node1", ReplicaRig.Put("k" + write, new string('x', 500)), EventualLevel.Quorum);
+        Assert.Empty(trio.Missed); // each fallback and the coordinator keep one hint
 
+        trio.Write("node1", ReplicaRig.Put("missed", new string('x', 500)), EventualLevel.Quorum);
+
+        Assert.Equal([EventualTrio.IdOf("node3")], trio.Missed);
         trio.Heal();
-        trio.Delays["node3"] = TimeSpan.FromHours(1);
-        using var stop = new CancellationTokenSource();
-        var unanswered = trio.TellLostAsync("node4", stop.Token);
-        stop.Cancel();
-        Assert.ThrowsAny<OperationCanceledException>(() => trio.Run(unanswered));
-
-        trio.Delays.Clear();
-        trio.TellLost("node4");
-        Assert.Empty(trio.Hints["node4"].Lost);
-        Assert.True(trio.Replica("node3").Standing.NeedsRepair);
-        Assert.True(
-            trio.Run(
-                trio.Repair("node3").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)
-            ).IsComplete
-        );
-        Assert.False(trio.Replica("node3").Standing.NeedsRepair);
+        trio.Dead.Add("node1");
+        Assert.Equal([new string('x', 500)], EventualTrio.Values(trio.Read("node3", "missed", EventualLevel.Quorum)));
     }
 
     [Fact]

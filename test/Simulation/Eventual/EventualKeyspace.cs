@@ -29,9 +29,7 @@ internal sealed class EventualKeyspace(SimulatedCluster cluster)
     public bool IsAtRest =>
         IsWhole
         && !IsMoving
-        && cluster.Machines.All(node =>
-            node is { IsUp: true, Program.Node.Partitions.Hints.Store: { Count: 0, Lost.Count: 0 } }
-        )
+        && cluster.Machines.All(node => node is { IsUp: true, Program.Node.Partitions.Hints.Store.Count: 0 })
         && Partitions.All(row => ReplicasOf(row).DistinctBy(replica => replica!.GetFigures().Root).Count() == 1);
 
     /// <summary>Creates it with three replicas in each region, from a place among the region's nodes on.</summary>

@@ -160,7 +160,7 @@ internal sealed record EventualProfile
                 tiny.Or(GroupCommit.MaxPendingBytes, most: 512),
                 tiny.Or(GroupCommit.MaxPendingRecords, most: 4)
             ),
-            HintBounds = tiny.Chooses() ? (100 * tiny.UpTo(50), TimeSpan.FromMilliseconds(100 * tiny.UpTo(50))) : null,
+            HintBounds = tiny.Chooses() ? (600 * tiny.UpTo(50), TimeSpan.FromMilliseconds(100 * tiny.UpTo(50))) : null,
         };
     }
 
@@ -250,7 +250,10 @@ internal sealed record EventualProfile
                 LateShare = scenario == EventualScenario.Crowd ? 0.3 : 0,
                 LongDelay = TimeSpan.FromSeconds(2),
             },
-            HintBounds = scenario is EventualScenario.LeavingWriter or EventualScenario.ReturningDirectory
+            HintBounds = scenario
+                is EventualScenario.LeavingWriter
+                    or EventualScenario.ReturningDirectory
+                    or EventualScenario.LostHints
                 ? (2, TimeSpan.FromHours(1))
                 : null,
             LosesDisks =
@@ -276,6 +279,13 @@ internal sealed record EventualProfile
                 scenario == EventualScenario.Forgetting ? 0.7
                 : scenario == EventualScenario.LeavingWriter ? 0
                 : 1.0 / 3,
-            CareInterval = TimeSpan.FromSeconds(scenario == EventualScenario.Forgetting ? 0.3 : 1.5),
+            CareInterval = TimeSpan.FromSeconds(
+                scenario switch
+                {
+                    EventualScenario.Forgetting => 0.3,
+                    EventualScenario.LostHints => 3600,
+                    _ => 1.5,
+                }
+            ),
         };
 }

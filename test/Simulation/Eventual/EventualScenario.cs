@@ -56,4 +56,10 @@ internal enum EventualScenario
     /// remaining replicas has missed. Only on request.
     /// </summary>
     RemovedRegions,
+
+    /// <summary>
+    /// A replica misses writes for which nobody keeps hints, and another one is cut off when it returns. No comparison
+    /// begins by the clock. Only on request.
+    /// </summary>
+    LostHints,
 }

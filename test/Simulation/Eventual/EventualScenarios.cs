@@ -1,3 +1,4 @@
+using System.Text;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Wal.Journals;
@@ -63,6 +64,7 @@ internal sealed class EventualScenarios(
         {
             EventualScenario.LostWitness => LostWitness,
             EventualScenario.LostCoordinator => LostCoordinator,
+            EventualScenario.LostHints => LostHints,
             EventualScenario.CutOffMove => CutOffMove,
             EventualScenario.LeavingWriter => LeavingWriter,
             EventualScenario.ReturningDirectory => ReturningDirectory,
@@ -186,6 +188,26 @@ internal sealed class EventualScenarios(
         CutOff(members[1..]);
         Wait(1000, 3000);
         LoseDisk(members[0]);
+    }
+
+    private void LostHints(string[] members)
+    {
+        var (away, coordinator, next, key) = (members[0], members[1], members[2], client.NewKey());
+        var bytes = Encoding.UTF8.GetBytes(key);
+        CutOff(away);
+        Await(() => client.PutAsync(key, coordinator, EventualLevel.Quorum));
+        Wait(1500, 2000);
+        cluster.Network.Heal();
+        CutOff(next);
+        var replica = cluster[away].Node.Replicas.Eventual.FindOpen(Row.Id)!;
+        cluster.Expect(
+            Until(() => !EventualKeyspace.StateOf(replica, Row, bytes).IsEmpty),
+            $"no comparison brings {key} to {away}"
+        );
+
+        var succeeded = client.Succeeded;
+        Await(() => client.ReadAsync(key, away, EventualLevel.Quorum));
+        cluster.Expect(client.Succeeded > succeeded, $"{away} and {coordinator} do not serve a read at quorum");
     }
 
     private void Apart(string[] members)

@@ -14,7 +14,7 @@ internal sealed record EventualOptions
     /// <summary>The most nodes of a tree in one request.</summary>
     public int MaxTreeNodes { get; init; } = 256;
 
-    /// <summary>The most bytes of keys in one page of a leaf.</summary>
+    /// <summary>The most bytes of keys in one page of leaves.</summary>
     public int MaxLeafBytes { get; init; } = 64 << 10;
 
     /// <summary>

@@ -32,23 +32,23 @@ internal interface IEventualTransport
     /// <summary>Reads the states of several keys.</summary>
     Task<StatesAnswer?> GetStatesAsync(RangeId partition, ReplicaDescriptor to, StatesRequest request);
 
+    /// <summary>Reads a page of all states.</summary>
+    Task<StatesPage?> ExportAsync(RangeId partition, ReplicaDescriptor to, StatesExport request);
+
     /// <summary>Sends a step of a tombstone collection round.</summary>
     Task<RoundAnswer?> StepAsync(RangeId partition, ReplicaDescriptor to, RoundRequest request);
 
     /// <summary>Asks for the result of a repeatable write.</summary>
     Task<RequestAnswer?> FindRequestAsync(RangeId partition, ReplicaDescriptor to, RequestQuery query);
 
-    /// <summary>Tells a replica that it may lack data. Returns true once the replica has durably recorded it.</summary>
-    Task<bool?> MarkForRepairAsync(RangeId partition, ReplicaDescriptor to);
-
     /// <summary>Gives a hint to a node, which may be this one.</summary>
     Task<HintAnswer?> StoreHintAsync(string node, Hint hint);
 
     /// <summary>
-    /// Notes that a replica of another region has missed a state and gets no hint. A comparison should follow as soon
-    /// as its node can be reached.
+    /// Notes that a replica has missed a state and gets no hint. A comparison should follow as soon as its node can be
+    /// reached.
     /// </summary>
-    void NoteMissed(RangeId partition, ReplicaDescriptor replica) { }
+    void NoteMissed(RangeId partition, ReplicaDescriptor replica);
 
     /// <summary>Deletes hints of a partition on a node, which may be this one.</summary>
     Task<CloseHintsAnswer?> CloseHintsAsync(string node, CloseHintsRequest request);

@@ -332,9 +332,8 @@ internal sealed class WriteCoordination
     /// for the level. This node stores the last hint itself; that one never counts, because this node already has the
     /// state.
     /// <para>
-    /// A replica of another region gets a hint only if that may count for the level; otherwise a comparison brings it
-    /// the state. In a long cut its hints would use up the quota. Their loss would then keep all replicas of its region
-    /// from counting for reads.
+    /// A replica of another region gets a hint only if that may count for the level, because in a long cut its hints
+    /// would use up the quota. If nobody keeps a hint, a comparison brings the replica the state.
     /// </para>
     /// </summary>
     private async Task HintAsync(ReplicaDescriptor target, KeyState state, long epoch)
@@ -361,9 +360,8 @@ internal sealed class WriteCoordination
             }
         }
 
-        if (isInRegion)
-            await _transport.StoreHintAsync(_node, hint);
-        else
+        var isKept = isInRegion && await _transport.StoreHintAsync(_node, hint) is { Outcome: HintOutcome.Stored };
+        if (!isKept && !EventualFaults.ForgetMissed)
             _transport.NoteMissed(_replica.Partition, target);
     }
 

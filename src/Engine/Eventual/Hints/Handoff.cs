@@ -60,24 +60,6 @@ internal sealed class Handoff(
         return new(delivered, voided, IsComplete: true);
     }
 
-    /// <summary>Tells replicas that hints for them were lost. Those on nodes that are down hear it later.</summary>
-    /// <exception cref="OperationCanceledException">The caller gave up.</exception>
-    public async Task TellLostAsync(CancellationToken cancellationToken)
-    {
-        foreach (var lost in store.Lost)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            var gone =
-                configurations(lost.Partition) is not { } configuration || !configuration.Contains(lost.Target.Id);
-            if (gone || await TryTellAsync(lost).WaitAsync(cancellationToken))
-                await store.ToldAsync(lost);
-        }
-    }
-
-    private async Task<bool> TryTellAsync(HintTarget lost) =>
-        transport.IsReachable(lost.Target.Node)
-        && await transport.MarkForRepairAsync(lost.Partition, lost.Target) == true;
-
     /// <summary>
     /// Tries the target first. A target that joined lately may refuse a hint that others still take; then one of them
     /// gets it, and a comparison brings it to the target. A hint is outdated only if all refuse it.

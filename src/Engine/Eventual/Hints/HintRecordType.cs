@@ -9,10 +9,10 @@ internal static class HintRecordType
     /// <summary>Lets hints go; payload: varint count, u64 LSN of each.</summary>
     public const byte Release = 2;
 
-    /// <summary>A target lacks hints; payload: <see cref="HintTarget"/>.</summary>
+    /// <summary>Up to 0.7.0: a target lacked hints. It is skipped, because a node's return starts comparisons.</summary>
     public const byte Lost = 3;
 
-    /// <summary>It knows; payload: <see cref="HintTarget"/>.</summary>
+    /// <summary>Up to 0.7.0: the target had been told so. It is skipped.</summary>
     public const byte Told = 4;
 
     /// <summary>Hints of a partition below an epoch are refused; payload: i64 partition, i64 epoch.</summary>

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
@@ -10,13 +11,15 @@ internal sealed class HintState
 {
     private readonly Dictionary<Guid, SortedDictionary<Lsn, StoredHint>> _byTarget = [];
     private readonly Dictionary<Lsn, Guid> _targets = [];
-    private readonly Dictionary<Guid, long> _bytes = [];
-
-    public HashSet<HintTarget> Lost { get; } = [];
+    private readonly Dictionary<Guid, long> _allocated = [];
 
     public Dictionary<RangeId, long> Closed { get; } = [];
 
+    /// <summary>Bytes of keys and states.</summary>
     public long Bytes { get; private set; }
+
+    /// <summary>About the memory that the hints take.</summary>
+    public long AllocatedBytes => Bytes + (Count * StoredHint.OverheadBytes);
 
     public int Count => _targets.Count;
 
@@ -24,7 +27,11 @@ internal sealed class HintState
 
     public IEnumerable<ReplicaDescriptor> Targets => _byTarget.Values.Select(hints => hints.Values.First().Hint.Target);
 
-    public long BytesOf(Guid target) => _bytes.GetValueOrDefault(target);
+    public long AllocatedBytesOf(Guid target) => _allocated.GetValueOrDefault(target);
+
+    /// <summary>The hints from before a timestamp. Those of one target are in the order of their age.</summary>
+    public IEnumerable<StoredHint> Before(Timestamp created) =>
+        _byTarget.Values.SelectMany(hints => hints.Values.TakeWhile(hint => hint.Created < created));
 
     public IEnumerable<StoredHint> Of(Guid target) => _byTarget.TryGetValue(target, out var hints) ? hints.Values : [];
 
@@ -44,11 +51,7 @@ internal sealed class HintState
                 for (var left = reader.Count(sizeof(ulong)); left > 0; left--)
                     Remove(new Lsn(reader.UInt64()));
                 break;
-            case HintRecordType.Lost:
-                Lost.Add(HintTarget.Decode(payload));
-                break;
-            case HintRecordType.Told:
-                Lost.Remove(HintTarget.Decode(payload));
+            case HintRecordType.Lost or HintRecordType.Told:
                 break;
             case HintRecordType.Closed:
                 var partition = new RangeId(reader.Int64());
@@ -67,7 +70,7 @@ internal sealed class HintState
         if (!_byTarget.TryGetValue(target, out var hints))
             _byTarget.Add(target, hints = []);
         hints.Add(hint.Lsn, hint);
-        _bytes[target] = BytesOf(target) + hint.Bytes;
+        _allocated[target] = AllocatedBytesOf(target) + StoredHint.AllocatedBytesOf(hint.Hint);
         Bytes += hint.Bytes;
     }
 
@@ -77,24 +80,23 @@ internal sealed class HintState
             return;
         _byTarget[target].Remove(lsn, out var hint);
         Bytes -= hint!.Bytes;
-        _bytes[target] -= hint.Bytes;
+        _allocated[target] -= StoredHint.AllocatedBytesOf(hint.Hint);
         if (_byTarget[target].Count > 0)
             return;
         _byTarget.Remove(target);
-        _bytes.Remove(target);
+        _allocated.Remove(target);
     }
 }
 
 /// <summary>What one flush adds to a hint log.</summary>
-internal sealed class HintBatch(HintState state, Lsn last, Func<Interfaces.Keys.Timestamp> now) : IRecordBatch
+internal sealed class HintBatch(HintState state, Lsn last, Func<Timestamp> now) : IRecordBatch
 {
     private readonly List<(byte Type, Lsn Lsn, byte[] Payload)> _added = [];
-    private readonly HashSet<HintTarget> _lost = [];
     private readonly List<Interfaces.Eventual.Hint> _hints = [];
 
     // Each hint asks for the sums, and a flush behind a slow disk has thousands of hints. So they are kept.
-    private readonly Dictionary<Guid, long> _bytesByTarget = [];
-    private long _bytes;
+    private readonly Dictionary<Guid, long> _allocatedByTarget = [];
+    private long _allocated;
 
     public WalBatch Records { get; } = new();
 
@@ -104,28 +106,21 @@ internal sealed class HintBatch(HintState state, Lsn last, Func<Interfaces.Keys.
     /// <summary>The hints that the batch adds.</summary>
     public IReadOnlyList<Interfaces.Eventual.Hint> Added => _hints;
 
-    /// <summary>Bytes of all hints, including those of the batch.</summary>
-    public long Bytes => state.Bytes + _bytes;
+    /// <summary>The memory of all hints, including those of the batch.</summary>
+    public long AllocatedBytes => state.AllocatedBytes + _allocated;
 
     public Dictionary<RangeId, long> Closing { get; } = [];
 
-    public long BytesOf(Guid target) => state.BytesOf(target) + _bytesByTarget.GetValueOrDefault(target);
+    public long AllocatedBytesOf(Guid target) =>
+        state.AllocatedBytesOf(target) + _allocatedByTarget.GetValueOrDefault(target);
 
     public void Keep(Interfaces.Eventual.Hint hint)
     {
         Add(HintRecordType.Keep, StoredHint.Encode(now(), hint));
         _hints.Add(hint);
-        var bytes = hint.Key.Length + hint.State.Length;
-        _bytes += bytes;
-        _bytesByTarget[hint.Target.Id] = _bytesByTarget.GetValueOrDefault(hint.Target.Id) + bytes;
-    }
-
-    public bool IsLost(HintTarget target) => state.Lost.Contains(target) || _lost.Contains(target);
-
-    public void Lose(HintTarget target)
-    {
-        if (!IsLost(target) && _lost.Add(target))
-            Add(HintRecordType.Lost, target.Encode());
+        var bytes = StoredHint.AllocatedBytesOf(hint);
+        _allocated += bytes;
+        _allocatedByTarget[hint.Target.Id] = _allocatedByTarget.GetValueOrDefault(hint.Target.Id) + bytes;
     }
 
     public Lsn Add(byte type, byte[] payload)

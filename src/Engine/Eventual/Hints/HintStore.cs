@@ -15,22 +15,19 @@ namespace GrainDb.Engine.Eventual;
 /// not take, with its original versions, so delivering it twice or late does no harm.
 /// <para>
 /// A hint is durable before it is acknowledged, and stays until its target took it. It is refused when a quota is used
-/// up, and dropped when it is too old. In both cases the node remembers, durably, that the target lacks something,
-/// until the target has noted that itself. No write waits for room.
+/// up, and dropped when it is too old. A comparison then brings its state to the target, which counts for reads
+/// meanwhile, because it has acknowledged nothing that it lacks. No write waits for free space.
 /// </para>
 /// </summary>
 internal sealed class HintStore : IDisposable
 {
     private const int CheckpointSliceBytes = 256 * 1024;
     private const byte HintsBlock = 1;
-    private const byte LostBlock = 2;
+    private const byte LostBlock = 2; // only 0.7.0 and earlier wrote it, for HintRecordType.Lost
     private const byte ClosedBlock = 3;
 
     /// <summary>Most old hints that one step drops.</summary>
     private const int MaxReleased = 4096;
-
-    /// <summary>About the bytes around the key and the state of a hint in memory.</summary>
-    private const long OverheadPerHint = 300;
 
     /// <summary>The log of hints belongs to no range.</summary>
     private static readonly RangeId NoRange = new(-1);
@@ -64,13 +61,13 @@ internal sealed class HintStore : IDisposable
         }
     }
 
-    /// <summary>Bytes of hints.</summary>
-    public long Bytes
+    /// <summary>The memory that the hints take, as the quota counts it.</summary>
+    public long AllocatedBytes
     {
         get
         {
             lock (_gate)
-                return _state.Bytes;
+                return _state.AllocatedBytes;
         }
     }
 
@@ -81,16 +78,6 @@ internal sealed class HintStore : IDisposable
         {
             lock (_gate)
                 return [.. _state.Targets];
-        }
-    }
-
-    /// <summary>Replicas that lack something and do not know it yet.</summary>
-    public IReadOnlyList<HintTarget> Lost
-    {
-        get
-        {
-            lock (_gate)
-                return [.. _state.Lost];
         }
     }
 
@@ -135,7 +122,7 @@ internal sealed class HintStore : IDisposable
         }
     }
 
-    /// <summary>Stores a hint, or notes durably that its target lacks something.</summary>
+    /// <summary>Stores a hint durably, unless a quota is used up.</summary>
     public Task<HintAnswer> StoreAsync(Hint hint)
     {
         return _commits.RunAsync<HintAnswer>(
@@ -181,17 +168,34 @@ internal sealed class HintStore : IDisposable
 
     /// <summary>Removes hints that their target took.</summary>
     /// <returns>Whether that is durable. If not they will be delivered again, which is harmless.</returns>
-    public Task<bool> ReleaseAsync(IReadOnlyList<Lsn> hints) => RunAsync(batch => Release(batch, hints));
+    public Task<bool> ReleaseAsync(IReadOnlyList<Lsn> hints) =>
+        _commits.RunAsync<bool>(
+            new(
+                0,
+                batch =>
+                {
+                    Release(batch, hints);
+                    return true;
+                },
+                _ => false
+            )
+            {
+                GivesRoomBack = true,
+            },
+            _ => false
+        );
 
-    /// <summary>A target has noted that it lacks something.</summary>
-    public Task<bool> ToldAsync(HintTarget target) =>
-        RunAsync(batch => batch.Add(HintRecordType.Told, target.Encode()));
-
-    /// <summary>Drops hints that are too old, and notes that their targets lack something.</summary>
+    /// <summary>Drops all hints that are too old, in steps between which new hints are stored.</summary>
     /// <returns>How many.</returns>
     public async Task<int> AgeAsync()
     {
-        var dropped = await _commits.RunAsync<int>(new(0, Age, _ => 0) { GivesRoomBack = true }, _ => 0);
+        var dropped = 0;
+        int step;
+        do
+        {
+            step = await _commits.RunAsync<int>(new(0, Age, _ => 0) { GivesRoomBack = true }, _ => 0);
+            dropped += step;
+        } while (step == MaxReleased);
         if (dropped > 0)
             DropInstruments.Hints.Add(dropped);
         return dropped;
@@ -208,11 +212,10 @@ internal sealed class HintStore : IDisposable
     public void Checkpoint(CancellationToken cancellationToken)
     {
         List<StoredHint> hints;
-        List<HintTarget> lost;
         List<KeyValuePair<RangeId, long>> closed;
         Lsn start;
         lock (_gate)
-            (start, hints, lost, closed) = (_applied, [.. _state.All], [.. _state.Lost], [.. _state.Closed]);
+            (start, hints, closed) = (_applied, [.. _state.All], [.. _state.Closed]);
         using var checkpoint = _log.BeginCheckpoint(start, default);
         var block = new PayloadWriter();
         Write(HintsBlock, hints, hint =>
@@ -220,7 +223,6 @@ internal sealed class HintStore : IDisposable
             block.UInt64(hint.Lsn.Value);
             block.Sized(StoredHint.Encode(hint.Created, hint.Hint));
         });
-        Write(LostBlock, lost, target => block.Sized(target.Encode()));
         Write(ClosedBlock, closed, pair =>
         {
             block.Int64(pair.Key.Value);
@@ -271,25 +273,8 @@ internal sealed class HintStore : IDisposable
     private void CountMemory()
     {
         Debug.Assert(_gate.IsHeldByCurrentThread);
-        _account.Set(_state.Bytes + (_state.Count * OverheadPerHint));
+        _account.Set(_state.AllocatedBytes);
     }
-
-    private Task<bool> RunAsync(Action<HintBatch> change) =>
-        _commits.RunAsync<bool>(
-            new(
-                0,
-                batch =>
-                {
-                    change(batch);
-                    return true;
-                },
-                _ => false
-            )
-            {
-                GivesRoomBack = true,
-            },
-            _ => false
-        );
 
     private HintBatch BeginBatch()
     {
@@ -330,22 +315,17 @@ internal sealed class HintStore : IDisposable
             return new(HintOutcome.OldEpoch, $"hints of epoch {hint.Epoch} are closed");
         if (EventualFaults.DropHint)
             return new(HintOutcome.Stored, "");
-        var (target, bytes) = (hint.Target.Id, hint.Key.Length + hint.State.Length);
-        if (batch.BytesOf(target) + bytes > _options.MaxTargetBytes || batch.Bytes + bytes > _options.MaxBytes)
-        {
-            batch.Lose(new(hint.Partition, hint.Target));
+        var bytes = StoredHint.AllocatedBytesOf(hint);
+        if (
+            batch.AllocatedBytesOf(hint.Target.Id) + bytes > _options.MaxTargetBytes
+            || batch.AllocatedBytes + bytes > _options.MaxBytes
+        )
             return new(
                 HintOutcome.OverQuota,
                 $"hints take at most {_options.MaxTargetBytes} bytes for one replica and {_options.MaxBytes} in all"
             );
-        }
-
         if (_options.Memory.Level == MemoryLevel.Exhausted)
-        {
-            batch.Lose(new(hint.Partition, hint.Target));
             return new(HintOutcome.OverQuota, "the node's memory is full");
-        }
-
         batch.Keep(hint);
         return new(HintOutcome.Stored, "");
     }
@@ -388,10 +368,8 @@ internal sealed class HintStore : IDisposable
     private int Age(HintBatch batch)
     {
         var oldest = _clock.Now().Add(-_options.MaxAge);
-        List<StoredHint> old = [.. batch.State.All.Where(hint => hint.Created < oldest).Take(MaxReleased)];
-        foreach (var hint in old)
-            batch.Lose(new(hint.Hint.Partition, hint.Hint.Target));
-        Release(batch, [.. old.Select(hint => hint.Lsn)]);
+        List<Lsn> old = [.. batch.State.Before(oldest).Take(MaxReleased).Select(hint => hint.Lsn)];
+        Release(batch, old);
         return old.Count;
     }
 
@@ -433,7 +411,7 @@ internal sealed class HintStore : IDisposable
                     _state.Add(StoredHint.Decode(new Lsn(reader.UInt64()), reader.Sized()));
                     break;
                 case LostBlock:
-                    _state.Lost.Add(HintTarget.Decode(reader.Sized()));
+                    _ = reader.Sized();
                     break;
                 case ClosedBlock:
                     _state.Closed[new RangeId(reader.Int64())] = reader.Int64();

@@ -19,15 +19,15 @@ internal sealed record HintStoreOptions(
     /// <summary>The default of <see cref="MaxBytes"/>.</summary>
     public const long DefaultMaxBytes = 128 << 20;
 
-    /// <summary>Most bytes for one replica.</summary>
+    /// <summary>The most memory that the hints for one replica take.</summary>
     public long MaxTargetBytes { get; init; } = 32 << 20;
 
-    /// <summary>Most bytes in all. They are in memory as well.</summary>
+    /// <summary>The most memory that all hints take.</summary>
     public long MaxBytes { get; init; } = DefaultMaxBytes;
 
     /// <summary>The guard of the node's memory.</summary>
     public MemoryGuard Memory { get; init; } = MemoryGuard.Unlimited;
 
-    /// <summary>How long a hint is kept. A replica that was away for longer is repaired as a whole.</summary>
+    /// <summary>How long a hint is kept. Comparisons bring a replica what it has missed before that.</summary>
     public TimeSpan MaxAge { get; init; } = TimeSpan.FromHours(3);
 }

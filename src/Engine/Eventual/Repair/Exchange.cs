@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Eventual;
 /// <summary>
 /// Compares the own replica with another one: first the roots, then level by level the nodes under those that differ,
 /// then the keys of leaves that differ, then the states of keys that differ, in both directions. Equal parts are never
-/// sent.
+/// sent, unless the own replica is almost empty. It then copies all states of the other one first.
 /// <para>
 /// What holds after a complete comparison: each replica has everything that the other had at the beginning. Every hash
 /// of the other one is compared with an own hash that was taken later; if they are equal, so were the states under
@@ -35,12 +35,6 @@ internal sealed class Exchange
     /// </summary>
     private readonly bool _isMember;
 
-    /// <summary>
-    /// Whether to ask for many leaves at once. Between regions, three round trips for each differing leaf would take
-    /// minutes.
-    /// </summary>
-    private readonly bool _joinsLeaves;
-
     private readonly CancellationToken _cancellationToken;
     private ExchangeReport _report = ExchangeReport.None;
     private bool _onlyFetches;
@@ -62,7 +56,6 @@ internal sealed class Exchange
         _throttle = new(options.BytesPerSecond, time);
         _configuration = configuration.Version;
         _isMember = configuration.Contains(replica.Id);
-        _joinsLeaves = configuration.Regions is not null;
         _cancellationToken = cancellationToken;
     }
 
@@ -71,6 +64,12 @@ internal sealed class Exchange
     /// says nothing about what the partner has.
     /// </summary>
     public bool MayOnlyFetch { get; init; }
+
+    /// <summary>
+    /// Whether the exchange ends as incomplete if only the partner needs a repair. That partner compares itself with
+    /// all others, and would get each state several times if they sent it too.
+    /// </summary>
+    public bool WaitsForRepair { get; init; }
 
     /// <summary>Carries it out. An answer that does not come, or a refusal, ends it.</summary>
     /// <exception cref="OperationCanceledException">The caller gave up.</exception>
@@ -88,16 +87,21 @@ internal sealed class Exchange
                 ),
                 answer => answer.Outcome
             );
-            if (theirs.Root != ours.Root)
+            if (theirs.Root == ours.Root)
+                return _report;
+            if (WaitsForRepair && theirs.NeedsRepair && !ours.NeedsRepair)
+                throw new StoppedException("the partner is being repaired");
+            var leaves = await FindLeavesAsync();
+
+            // Most of those leaves are empty here then, so this replica lacks more keys than it has.
+            if (2 * _replica.GetFigures().Keys < leaves.Count)
             {
-                var leaves = await FindLeavesAsync();
-                for (var done = 0; done < leaves.Count; done++)
-                    done += await CompareLeavesAsync(
-                        leaves[done],
-                        _joinsLeaves ? [.. leaves.Skip(done + 1).Take(MaxFurtherLeaves)] : null
-                    );
+                await CopyAsync(theirs.Epoch);
+                leaves = await FindLeavesAsync();
             }
 
+            for (var done = 0; done < leaves.Count; done++)
+                done += await CompareLeavesAsync(leaves[done], [.. leaves.Skip(done + 1).Take(MaxFurtherLeaves)]);
             return _report;
         }
         catch (StoppedException stopped)
@@ -138,57 +142,83 @@ internal sealed class Exchange
         return differing;
     }
 
-    /// <summary>Compares a leaf, and those further ones that fit into its last page.</summary>
-    /// <returns>How many of the further leaves were compared.</returns>
-    private async Task<int> CompareLeavesAsync(int leaf, int[]? further)
+    /// <summary>
+    /// Merges the partner's states in the order in which it stores them, which costs it no lookup for each key. The
+    /// next page travels while one is merged. The copy proves nothing: the comparison after it finds what is left.
+    /// </summary>
+    /// <param name="epoch">The partner's epoch before the copy. No page is older.</param>
+    private async Task CopyAsync(long epoch)
     {
-        ReadOnlyMemory<byte>? after = null;
+        var page = await ReadPageAsync(after: default);
+        while (page.Items.Length > 0)
+        {
+            var next = page.IsLast ? null : ReadPageAsync(page.Items[^1].Key);
+            Taken(await _replica.MergeAsync(new(_replica.Id, _configuration, epoch, page.Items)));
+            _report = _report with { Differing = _report.Differing + page.Items.Length };
+            await CountStatesAsync(page.Items, fetched: page.Items.Length, sent: 0);
+            if (next is null)
+                return;
+            page = await next;
+        }
+
+        async Task<StatesPage> ReadPageAsync(ReadOnlyMemory<byte> after) =>
+            await _transport.ExportAsync(_replica.Partition, _partner, new(_partner.Id, _configuration, after))
+            ?? StatesPage.Refused;
+    }
+
+    /// <summary>
+    /// Compares a leaf, and those further ones that fit into its last page. Each replica lists one page at a time, and
+    /// the keys are compared up to the end of the page that ends first.
+    /// </summary>
+    /// <param name="leaf">The leaf.</param>
+    /// <param name="further">Higher leaves, ascending.</param>
+    /// <returns>How many of the further leaves were compared.</returns>
+    private async Task<int> CompareLeavesAsync(int leaf, int[] further)
+    {
+        var request = new LeafRequest(_partner.Id, _configuration, leaf, After: null, _options.MaxLeafBytes)
+        {
+            Further = further,
+        };
         while (true)
         {
-            var request = new LeafRequest(_partner.Id, _configuration, leaf, after, _options.MaxLeafBytes)
-            {
-                Further = further,
-            };
             var theirs = Answered(await _transport.GetLeafAsync(_replica.Partition, _partner, request), answer =>
                 answer.Outcome
             );
-            var last = theirs.IsLast || theirs.Keys.Length == 0;
             await CountTreeAsync(theirs.Keys.Sum(entry => (long)entry.Key.Length + HashBytes));
-            // A bare null would become the empty key.
-            ReadOnlyMemory<byte>? end = last ? default(ReadOnlyMemory<byte>?) : theirs.Keys[^1].Key;
-            var ours = await _replica.FetchAsync(() =>
-                OwnKeys(leaf, after, end)
-                    .Concat(
-                        (further ?? []).Take(theirs.Further).SelectMany(whole => OwnKeys(whole, after: null, end: null))
-                    )
-                    .ToDictionary(entry => entry.Key, entry => entry.Hash, KeyComparer.Instance)
-            );
-            await ReconcileAsync(theirs.Keys, ours);
-            if (last)
-                return theirs.Further;
-            after = end;
+            var own = request with { Replica = _replica.Id, Further = further[..theirs.Further] };
+            var ours = Answered(await _replica.FetchAsync(() => _replica.GetLeaf(own)), answer => answer.Outcome);
+            if (theirs.IsLast && ours.IsLast)
+            {
+                var lastLeaf = ours.Further == 0 ? leaf : further[ours.Further - 1];
+                await ReconcileAsync(theirs, ours, key => StateTable.LeafOf(key) <= lastLeaf);
+                return ours.Further;
+            }
+
+            var end = new[] { theirs, ours }
+                .Where(page => !page.IsLast)
+                .Select(page => page.Keys[^1].Key)
+                .Min(EventualStore.Order);
+            await ReconcileAsync(theirs, ours, key => EventualStore.Order.Compare(key, end) <= 0);
+            request = request with { After = end };
         }
     }
 
-    /// <summary>The own keys of a leaf in the interval of the partner's page.</summary>
-    private IEnumerable<LeafEntry> OwnKeys(int leaf, ReadOnlyMemory<byte>? after, ReadOnlyMemory<byte>? end)
+    /// <param name="theirs">The partner's page.</param>
+    /// <param name="ours">The own page.</param>
+    /// <param name="isInBoth">Whether both pages reach as far as a key.</param>
+    private async Task ReconcileAsync(LeafAnswer theirs, LeafAnswer ours, Func<ReadOnlyMemory<byte>, bool> isInBoth)
     {
-        var own = Answered(_replica.GetLeaf(new(_replica.Id, _configuration, leaf, after, int.MaxValue)), answer =>
-            answer.Outcome
-        ).Keys;
-        return own.Where(entry => end is not { } bound || entry.Key.Span.SequenceCompareTo(bound.Span) <= 0);
-    }
+        var onlyHere = ours
+            .Keys.TakeWhile(entry => isInBoth(entry.Key))
+            .ToDictionary(entry => entry.Key, entry => entry.Hash, KeyComparer.Instance);
+        List<ReadOnlyMemory<byte>> fetch = [];
+        foreach (var entry in theirs.Keys.TakeWhile(entry => isInBoth(entry.Key)))
+        {
+            if (!onlyHere.Remove(entry.Key, out var hash) || hash != entry.Hash)
+                fetch.Add(entry.Key);
+        }
 
-    private async Task ReconcileAsync(LeafEntry[] theirs, Dictionary<ReadOnlyMemory<byte>, ulong> ours)
-    {
-        List<ReadOnlyMemory<byte>> fetch =
-        [
-            .. theirs
-                .Where(entry => !ours.TryGetValue(entry.Key, out var hash) || hash != entry.Hash)
-                .Select(entry => entry.Key),
-        ];
-        var known = theirs.Select(entry => entry.Key).ToHashSet(KeyComparer.Instance);
-        List<ReadOnlyMemory<byte>> send = [.. ours.Keys.Where(key => !known.Contains(key))];
+        List<ReadOnlyMemory<byte>> send = [.. onlyHere.Keys];
         _report = _report with { Differing = _report.Differing + fetch.Count + send.Count };
         send.AddRange(await FetchAsync(fetch));
         if (!_onlyFetches && !EventualFaults.RepairOneWay)
@@ -231,6 +261,7 @@ internal sealed class Exchange
             answer.Outcome
         ).State;
         return !ours.IsEmpty
+            && !ours.Span.SequenceEqual(theirs.State.Span) // the usual case, which needs no decoding
             && (theirs.State.IsEmpty || !DottedSetCodec.Decode(theirs.State).Covers(DottedSetCodec.Decode(ours)));
     }
 

@@ -46,6 +46,12 @@ internal sealed class PartitionRepair
     internal bool LeaversMayStayBehind { get; set; }
 
     /// <summary>
+    /// Sets <see cref="Exchange.WaitsForRepair"/>, except for a partner that may stay behind, whose repair may never
+    /// end.
+    /// </summary>
+    internal bool WaitsForRepairs { get; init; }
+
+    /// <summary>
     /// Compares the replica with all others: one after the other with those of its region, and with one of each other
     /// region. That moves nearly all states. The remaining comparisons mostly wait for the network, and run at once.
     /// </summary>
@@ -88,9 +94,11 @@ internal sealed class PartitionRepair
         CancellationToken cancellationToken
     )
     {
+        var mayStayBehind = LeaversMayStayBehind && configuration.IsJoint && !configuration.Incoming.Contains(partner);
         return new Exchange(_replica, partner, _transport, _options, _time, configuration, cancellationToken)
         {
-            MayOnlyFetch = LeaversMayStayBehind && configuration.IsJoint && !configuration.Incoming.Contains(partner),
+            MayOnlyFetch = mayStayBehind,
+            WaitsForRepair = WaitsForRepairs && !mayStayBehind,
         }.RunAsync();
     }
 

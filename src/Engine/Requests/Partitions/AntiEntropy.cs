@@ -182,7 +182,11 @@ internal sealed class AntiEntropy(
         }
 
         var before = replica.GetFigures();
-        var repair = new PartitionRepair(replica, transport, options, Time) { LeaversMayStayBehind = true };
+        var repair = new PartitionRepair(replica, transport, options, Time)
+        {
+            LeaversMayStayBehind = true,
+            WaitsForRepairs = true,
+        };
         var report = await repair.RunAsync(partition.Compared, stopping);
         instruments.Compared(report);
         EventualHostLog.Compared(

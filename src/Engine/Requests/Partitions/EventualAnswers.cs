@@ -53,9 +53,6 @@ internal sealed class EventualAnswers(EventualHost host)
             ? replica.FindRequest(query)
             : new(EventualOutcome.UnknownReplica, null);
 
-    public async Task<bool> MarkForRepairAsync(RangeId partition, Guid id) =>
-        await FindToCompareAsync(partition, id) is { } replica && await replica.MarkForRepairAsync();
-
     public async Task<bool?> DismissAsync(RangeId partition, ReadOnlyMemory<byte> key, Dot winner) =>
         host.IdOf(partition) is { } id && await FindToCompareAsync(partition, id) is { } replica
             ? await replica.DismissAsync(key, winner)

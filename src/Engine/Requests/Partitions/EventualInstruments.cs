@@ -95,9 +95,9 @@ internal sealed class EventualInstruments(INodes nodes, EventualHost host, NodeH
         );
         meter.CreateObservableGauge(
             "graindb.eventual.hints.bytes",
-            () => hints.Store?.Bytes ?? 0,
+            () => hints.Store?.AllocatedBytes ?? 0,
             "By",
-            "Bytes of hints that wait for their targets."
+            "Memory of the hints that wait for their targets."
         );
         meter.CreateObservableGauge(
             "graindb.eventual.loaded",

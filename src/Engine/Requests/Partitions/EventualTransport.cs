@@ -26,7 +26,7 @@ internal sealed class EventualTransport(
     private readonly ConcurrentDictionary<string, MergeRoom> _rooms = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Replicas of other regions that have missed a state since they were last <see cref="TakeMissed">taken</see>.
+    /// Replicas that have missed a state, and got no hint, since they were last <see cref="TakeMissed">taken</see>.
     /// </summary>
     private readonly ConcurrentDictionary<(RangeId Partition, string Node), bool> _missed = new();
 
@@ -62,10 +62,6 @@ internal sealed class EventualTransport(
 
     public Task<RequestAnswer?> FindRequestAsync(RangeId partition, ReplicaDescriptor to, RequestQuery query) =>
         AskAsync<RequestAnswer>(to.Node, partition, query);
-
-    /// <remarks>No answer counts as a refusal.</remarks>
-    public async Task<bool?> MarkForRepairAsync(RangeId partition, ReplicaDescriptor to) =>
-        await AskAsync<bool>(to.Node, partition, new MarkRequest(to.Id));
 
     public Task<HintAnswer?> StoreHintAsync(string node, Hint hint) => AskAsync<HintAnswer>(node, hint.Partition, hint);
 

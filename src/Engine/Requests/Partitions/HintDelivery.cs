@@ -11,10 +11,7 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Partitions;
 
-/// <summary>
-/// Delivers this node's hints to replicas on live nodes, tells replicas when hints for them were lost, drops old hints,
-/// and keeps the log short.
-/// </summary>
+/// <summary>Delivers this node's hints to replicas on live nodes, drops old hints, and keeps the log short.</summary>
 internal sealed class HintDelivery(
     NodeHints hints,
     EventualTransport transport,
@@ -98,8 +95,6 @@ internal sealed class HintDelivery(
             if (!report.IsComplete)
                 _notBefore[target.Id] = Time.GetTimestamp() + (long)(Pause.TotalSeconds * Time.TimestampFrequency);
         }
-
-        await handoff.TellLostAsync(stopping);
     }
 
     /// <summary>Only the catalog tells that a partition was deleted; this node may not know a new one yet.</summary>

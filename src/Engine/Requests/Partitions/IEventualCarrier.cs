@@ -16,9 +16,6 @@ internal interface IEventualCarrier
     void ForgetAll(Func<RangeId, bool> isGone) { }
 }
 
-/// <summary>Tells a replica that it may lack writes.</summary>
-internal sealed record MarkRequest(Guid Replica);
-
 /// <summary>Has a replica forget the conflicts that a write has won.</summary>
 internal sealed record DismissRequest(ReadOnlyMemory<byte> Key, Dot Winner);
 
