@@ -9,7 +9,7 @@ internal static class HintRecordType
     /// <summary>Lets hints go; payload: varint count, u64 LSN of each.</summary>
     public const byte Release = 2;
 
-    /// <summary>Up to 0.7.0: a target lacked hints. It is skipped, because a node's return starts comparisons.</summary>
+    /// <summary>Up to 0.7.0: a target lacked hints. It is skipped: the node's return starts a comparison.</summary>
     public const byte Lost = 3;
 
     /// <summary>Up to 0.7.0: the target had been told so. It is skipped.</summary>

@@ -138,7 +138,7 @@ internal sealed class DatabaseMembership(
     /// </summary>
     private static bool HasOnlyDefaults(CatalogSnapshot snapshot) => snapshot.KeyspaceRows.All(IsOfFirstStart);
 
-    private bool HasHints() => hints.Store is not { Count: 0, Lost.Count: 0 };
+    private bool HasHints() => hints.Store is not { Count: 0 };
 
     private static bool IsOfFirstStart(KeyspaceRow row) =>
         row.Keyspace.IsSystem || row.Keyspace.Name is SystemKeyspaces.Default or SystemKeyspaces.Cache;
