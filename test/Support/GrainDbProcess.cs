@@ -57,6 +57,8 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
     /// <summary>Completes when the process says that it is ready, or ends.</summary>
     public Task StartEnded => _startEnded.Task;
 
+    public int Id => _process.Id;
+
     public bool HasExited => _process.HasExited;
 
     public static GrainDbProcess Start(string workingDirectory, params string[] arguments) =>

@@ -80,6 +80,20 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>The <c>graindb</c> that its next start runs.</summary>
     public string Program { get; set; } = GrainDbProcess.Binary;
 
+    public int ProcessId => Process.Id;
+
+    /// <summary>
+    /// The bytes that its present process has passed to <c>write</c> and its like. Sockets use <c>send</c>, which is
+    /// not counted. Only on Linux.
+    /// </summary>
+    public long WrittenBytes =>
+        long.Parse(
+            File.ReadLines($"/proc/{ProcessId}/io")
+                .Single(line => line.StartsWith("wchar:", StringComparison.Ordinal))
+                .Split(' ')[1],
+            CultureInfo.InvariantCulture
+        );
+
     public bool IsRunning => _process is { HasExited: false };
 
     /// <summary>Standard error of all its processes so far.</summary>
