@@ -1,3 +1,4 @@
+using System.Net.Http.Headers;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Keys.Eventual;
@@ -11,6 +12,8 @@ namespace GrainDb.Api.Crdts;
 
 internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKeyspaceDirectory directory)
 {
+    public const string PreferHeader = "Prefer";
+
     /// <summary>
     /// Longest body. The content of a data type counts as one value, and JSON can need six bytes for one.
     /// </summary>
@@ -40,9 +43,10 @@ internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKey
         EventualHeaders.SetWritten(context.Response.Headers, result);
         if (result.Failure is not null)
             return result.Failure;
-        if (result.State.IsEmpty)
+
+        // The state is empty if this is a retry, and the key was deleted since.
+        if (result.State.IsEmpty || PrefersMinimal(context.Request.Headers))
         {
-            // This is a repetition, and the key was deleted since.
             context.Response.StatusCode = StatusCodes.Status204NoContent;
             return null;
         }
@@ -80,6 +84,16 @@ internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKey
         await CrdtAnswers.WriteAsync(context, request.Keyspace.Conflict, content, result.Context);
         return null;
     }
+
+    /// <summary>Whether the request has <c>Prefer: return=minimal</c>. Other preferences are ignored.</summary>
+    private static bool PrefersMinimal(IHeaderDictionary headers) =>
+        headers
+            .GetCommaSeparatedValues(PreferHeader)
+            .Any(text =>
+                NameValueWithParametersHeaderValue.TryParse(text, out var preference)
+                && preference.Name.Equals("return", StringComparison.OrdinalIgnoreCase)
+                && preference.Value is "minimal" or "\"minimal\""
+            );
 
     private async ValueTask<EventualRequest> ReadAsync(HttpContext context, bool write)
     {

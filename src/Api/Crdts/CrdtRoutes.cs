@@ -28,6 +28,7 @@ internal static class CrdtRoutes
                 .WithJsonBody(typeof(CrdtBody), required: true)
                 .WithIdempotency()
                 .WithEventualParameters(write: true)
+                .WithHeader(CrdtApi.PreferHeader, "return=minimal: the response is 204, without the new content.")
                 .WithAnswer(
                     StatusCodes.Status200OK,
                     "The new content at the replica that coordinated the write.",
@@ -35,7 +36,7 @@ internal static class CrdtRoutes
                 )
                 .WithAnswer(
                     StatusCodes.Status204NoContent,
-                    "The same request took effect earlier, and nothing is left of the key."
+                    "Done, with Prefer: return=minimal. Or the same request took effect earlier, and the key is gone."
                 )
                 .WithEventualHeaders(write: true)
                 .WithErrors([

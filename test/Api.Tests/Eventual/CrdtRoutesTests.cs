@@ -46,6 +46,25 @@ public sealed class CrdtRoutesTests : IAsyncLifetime
         Assert.NotEmpty(answer.GetProperty("context").GetString()!);
     }
 
+    [Theory]
+    [InlineData("return=minimal", true)]
+    [InlineData("wait=5, Return = \"minimal\"; why=size", true)]
+    [InlineData("return=representation", false)]
+    [InlineData("minimal, =", false)]
+    public async Task A_write_returns_no_content_if_the_caller_prefers_that(string prefer, bool isMinimal)
+    {
+        var added = await _server.SendAsync(HttpMethod.Post, "/v1/crdt/sets/k", request =>
+        {
+            request.Content = new StringContent("""{"add":["a"]}""", Encoding.UTF8, "application/json");
+            request.Headers.TryAddWithoutValidation("Prefer", prefer);
+        });
+
+        Assert.Equal(isMinimal ? HttpStatusCode.NoContent : HttpStatusCode.OK, added.StatusCode);
+        var found = await _server.GetJsonAsync("/v1/crdt/sets/k");
+        Assert.Equal("""["a"]""", found.GetProperty("value").GetRawText());
+        Assert.Equal([found.GetProperty("context").GetString()!], added.Headers.GetValues("GrainDb-Context"));
+    }
+
     [Fact]
     public async Task A_key_that_is_not_there_is_404_also_after_a_deletion()
     {
