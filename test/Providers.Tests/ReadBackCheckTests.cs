@@ -18,7 +18,7 @@ public sealed class ReadBackCheckTests(Hosts hosts)
 
         Assert.Equal(5L, state.State!.Value);
         var logged = Assert.Single(hosts[way].GetRequiredService<Logged>().Find(9703, "WithObject.Value"));
-        Assert.Contains($"{grain}", logged, StringComparison.Ordinal);
+        Assert.Matches($"{grain}.*an Int32 comes back as an Int64.*a storage that has no states yet", logged);
     }
 
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]

@@ -31,7 +31,13 @@ internal sealed class ConfirmedView<TView, TEvent>(
     public int Count => _head.End.Count;
 
     public Blob Encode(TEvent raised) =>
-        Encode(raised, StoredAs.Event, "Change the event's type, or the option GrainStorageSerializer.");
+        Encode(
+            raised,
+            StoredAs.Event,
+            "Change the event's class. Choose another GrainStorageSerializer only for a provider that has no events "
+                + "yet, because it could not read them. With the option CheckEvents = false the event is stored, "
+                + "but it comes back changed or cannot be read."
+        );
 
     public async Task RefreshAsync()
     {

@@ -52,8 +52,9 @@ internal sealed partial class ReadBackCheck(StateFormat states, ILogger logger)
     [LoggerMessage(
         9703,
         LogLevel.Warning,
-        "{State} will come back changed. {Loss} Give the member an [Id] and its real type, or choose another "
-            + "GrainStorageSerializer. This is logged once for each type of state"
+        "{State} will come back changed. {Loss} Give the member an [Id] and its real type. Choose another "
+            + "GrainStorageSerializer only for a storage that has no states yet, because it could not read them. "
+            + "This is logged once for each type of state"
     )]
     private static partial void LogLoss(ILogger logger, string state, string loss);
 

@@ -2,6 +2,8 @@ using System.Collections;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using GrainDb.Client.Core.Values;
+using GrainDb.Shared;
 using Newtonsoft.Json.Linq;
 using static GrainDb.Providers.Storage.StoredMembers;
 
@@ -16,7 +18,9 @@ internal static class StateComparison
     /// <summary>A getter can make a new object with the same getter, without end.</summary>
     private const int MaxComputed = 4;
 
-    /// <returns>The name of a member that differs, or null.</returns>
+    private const int MaxNamedKeyLength = 100;
+
+    /// <returns>The name of a member that differs, with both types if they differ too; or null.</returns>
     public static string? FindDifference(object state, object? restored, StoredAs kind = StoredAs.Snapshot)
     {
         var compared = new Dictionary<object, object>(ReferenceEqualityComparer.Instance);
@@ -27,7 +31,7 @@ internal static class StateComparison
             if (CompareWhole(left, right, kind) is { } isEqual)
             {
                 if (!isEqual)
-                    return pair.Name;
+                    return pair.Describe();
             }
             else if (left is ValueType || compared.TryAdd(left, right))
             {
@@ -87,7 +91,10 @@ internal static class StateComparison
         {
             yield return pair.With(map.Count, restored.Count);
             foreach (var key in map.Keys)
-                yield return pair.With(map[key], restored[key]);
+                yield return pair.With(map[key], restored[key]) with
+                {
+                    Key = pair.Key ?? key,
+                };
             yield break;
         }
 
@@ -143,12 +150,34 @@ internal static class StateComparison
         }
     }
 
+    /// <summary>Such as "an Int32", "a Guid" or "null".</summary>
+    private static string NameTypeOf(object? value)
+    {
+        if (value is null)
+            return "null";
+        var name = ValueJson.NameOf(value.GetType());
+        return name is ['A' or 'E' or 'I' or 'O', ..] ? $"an {name}" : $"a {name}";
+    }
+
     private readonly record struct Pair(object? Left, object? Right, MemberInfo Member, int Computed)
     {
-        public string Name => Member is Type ? Member.Name : $"{Member.DeclaringType!.Name}.{NameOf(Member)}";
+        /// <summary>The key of the entry in which the values lie, if the member is a dictionary.</summary>
+        public object? Key { get; init; }
+
+        public string Name =>
+            (Member is Type ? Member.Name : $"{Member.DeclaringType!.Name}.{NameOf(Member)}")
+            + (Key is string { Length: <= MaxNamedKeyLength } key ? PathSyntax.Quote(key) : "");
+
+        /// <summary>It names no value, because the message is logged.</summary>
+        public string Describe() =>
+            Left?.GetType() == Right?.GetType()
+                ? Name
+                : $"{Name}: {NameTypeOf(Left)} comes back as {NameTypeOf(Right)}";
 
         /// <summary>A part of one of .NET's types goes by the name of the user's member.</summary>
         public Pair With(object? left, object? right, MemberInfo? part = null) =>
-            new(left, right, part is null || IsOfDotNet(part.DeclaringType!) ? Member : part, Computed);
+            part is null || IsOfDotNet(part.DeclaringType!)
+                ? new(left, right, Member, Computed) { Key = Key }
+                : new(left, right, part, Computed);
     }
 }

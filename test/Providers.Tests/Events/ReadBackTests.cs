@@ -24,6 +24,40 @@ public sealed class ReadBackTests(EventSilos silos, Hosts hosts)
         Assert.Equal((1, 10), await till.ReadAsync());
     }
 
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task The_refusal_of_a_number_in_an_object_names_the_entry_both_types_and_the_ways_out(Way way)
+    {
+        var till = NewTill(silos[way]);
+
+        await RefusedAsync(
+            till,
+            till.PayAsync(nameof(Noted)),
+            """Noted.Metadata\["count"]: an Int32 comes back as an Int64\..*"""
+                + "GrainStorageSerializer only for a provider that has no events.*CheckEvents.*comes back changed"
+        );
+    }
+
+    /// <summary>The two ways out that the README shows.</summary>
+    [Theory, InlineData(true, 5), InlineData(false, 0), OnlyInCi]
+    public async Task A_number_in_an_object_keeps_its_type_only_with_the_binary_serializer(bool isBinary, int sum)
+    {
+        await using var silo = await StartAsync(Way.Network, silo =>
+        {
+            var options = silo.Services.AddOptions<GrainDbEventStorageOptions>("Default");
+            if (isBinary)
+                options.Configure<Serializer>(
+                    (events, binary) => events.GrainStorageSerializer = new OrleansGrainStorageSerializer(binary)
+                );
+            else
+                options.Configure(events => events.CheckEvents = false);
+        });
+        var till = NewTill(silo.Services);
+
+        await till.PayAsync(nameof(Noted));
+
+        Assert.Equal((1, sum), await till.ReadAsync());
+    }
+
     [LongTheory]
     [InlineData(Way.Network, "json"), InlineData(Way.OwnNode, "json"), InlineData(Way.Network, "binary")]
     [InlineData(Way.Network, "system"), InlineData(Way.OwnNode, "system")]

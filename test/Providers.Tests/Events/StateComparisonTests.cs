@@ -36,9 +36,42 @@ public sealed class StateComparisonTests(Hosts hosts)
 
         Assert.Equal("LedgerState.Secrets", DifferenceOf(new Dictionary<int, LedgerState[]> { [1] = [state] }));
         Assert.Equal("Box`1.Value", DifferenceOf(new Stack<int>([1, 2])));
-        Assert.Equal("Box`1.Value", DifferenceOf(new HashSet<string>(StringComparer.OrdinalIgnoreCase)));
-        Assert.Equal("Box`1.Value", DifferenceOf<object>(1));
+        Assert.Matches(
+            "^Box`1.Value: an OrdinalIgnoreCaseComparer comes back as",
+            DifferenceOf(new HashSet<string>(StringComparer.OrdinalIgnoreCase))
+        );
+        Assert.Equal("Box`1.Value: an Int32 comes back as an Int64", DifferenceOf<object>(1));
         Assert.Equal("Box`1.Value", DifferenceOf((state.Texts, state.Texts)));
+    }
+
+    [Fact]
+    public void A_value_that_changes_its_type_in_an_object_is_named_with_its_entry_and_both_types()
+    {
+        (object Value, string Change)[] cases =
+        [
+            (1.5m, "a Decimal comes back as a Double"),
+            (Guid.NewGuid(), "a Guid comes back as a String"),
+            (Way.OwnNode, "a Way comes back as an Int64"),
+            ("2026-01-02T03:04:05Z", "a String comes back as a DateTime"),
+            (
+                new Dictionary<string, object>(StringComparer.Ordinal) { ["inner"] = 1 },
+                "an Int32 comes back as an Int64"
+            ),
+        ];
+
+        Assert.All(cases, each =>
+            Assert.Equal(
+                $"Box`1.Value[\"a\\nb\"]: {each.Change}",
+                DifferenceOf(
+                    new Dictionary<string, object>(StringComparer.Ordinal) { ["sound"] = 1L, ["a\nb"] = each.Value },
+                    StoredAs.Event
+                )
+            )
+        );
+        Assert.Equal(
+            "Box`1.Value: a List<Int32> comes back as null",
+            StateComparison.FindDifference(new Box<List<int>> { Value = [] }, new Box<List<int>>())
+        );
     }
 
     [Fact]

@@ -38,6 +38,13 @@ public sealed class TwoConstructors(int amount) : IPayment
 
 public sealed record Unregistered(int Amount) : IPayment;
 
+[GenerateSerializer]
+public sealed record Noted(Dictionary<string, object> Metadata) : IPayment
+{
+    /// <summary>Only an <c>int</c> that has come back as one counts.</summary>
+    int IPayment.Amount => Metadata["count"] as int? ?? 0;
+}
+
 public interface ITill : IGrainWithStringKey
 {
     /// <summary>Confirms an event of the named class, and deactivates.</summary>
@@ -57,6 +64,7 @@ public sealed class Till : JournaledGrain<Box<int>, IPayment>, ITill
                 nameof(OneByDefault) => new OneByDefault { Amount = 0 },
                 nameof(TwoConstructors) => new TwoConstructors(10),
                 nameof(Unregistered) => new Unregistered(10),
+                nameof(Noted) => new Noted(new(StringComparer.Ordinal) { ["by"] = "ada", ["count"] = 5 }),
                 _ => new Paid(10),
             }
         );
