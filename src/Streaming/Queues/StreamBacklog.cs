@@ -82,6 +82,7 @@ internal sealed class StreamBacklog(QualifiedStreamId stream, HeldQueue queue, E
         NextToken = new(row.Token.SequenceNumber, row.Token.EventIndex + Math.Max(1, row.Events));
         (row.ArrivedAt, LargestBytes) = (Stopwatch.GetTimestamp(), Math.Max(LargestBytes, row.Bytes));
         _rows.Add(row);
+        queue.Sweeper.NoteLength(this);
         _end = MarkOf(row, End - 1);
         if (_addressed.Position == End - 1)
             AddressAsync().Ignore();
@@ -188,6 +189,7 @@ internal sealed class StreamBacklog(QualifiedStreamId stream, HeldQueue queue, E
         gone.ForEach(row => row.Cached = null);
         _rows.RemoveRange(0, gone.Count);
         ParkedEnd += gone.Count;
+        queue.Sweeper.NoteLength(this);
         return gone.ConvertAll(row => row.Key);
     }
 

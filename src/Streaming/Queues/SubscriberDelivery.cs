@@ -30,6 +30,7 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
     private long _passedAt = Stopwatch.GetTimestamp();
     private long _askedAt = Stopwatch.GetTimestamp();
     private Failure? _failure;
+    private bool _awaitsAnswer;
 
     /// <summary>What the handler has left out of the last call.</summary>
     private OtherTypes? _leftOut;
@@ -82,13 +83,14 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
                 To.Grain,
                 To.Id,
                 others,
-                _failure?.Reason ?? "no answer"
+                _failure?.Reason ?? (_awaitsAnswer ? "no answer" : "none, because the silo waits for the database")
             );
     }
 
     private async Task RunAsync()
     {
-        _rowsToLoad = RowsOfOneCall;
+        // One load serves a short backlog. Each further load would queue behind those of all other waiting streams.
+        _rowsToLoad = Math.Max(RowsOfOneCall, QueueSweeper.RowsOfShortBacklog);
         while (Next < End.Position)
         {
             await queue.Work.UntilDoneAsync(
@@ -219,6 +221,7 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
                 return true;
 
             sentAt = Stopwatch.GetTimestamp();
+            _awaitsAnswer = true;
             _leftOut = await CallAsync(rows, batches);
             if (_leftOut is not null || backlog.HasSeveralSubscribers)
             {
@@ -246,6 +249,10 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
             var cause = sentAt is null ? Cause.NotSent : CauseOf(exception);
             Fail(cause, $"{exception.GetType().Name}: {exception.Message}", cause == Cause.CallFailed ? sentAt : null);
             return false;
+        }
+        finally
+        {
+            _awaitsAnswer = false;
         }
     }
 

@@ -27,6 +27,9 @@ internal sealed class FaultyBackend(GrainDbClient client) : IBackend
     /// <summary>The keys whose values were asked for.</summary>
     public ConcurrentQueue<string> Gets { get; } = new();
 
+    /// <summary>Picks the keys whose values cannot be read.</summary>
+    public Predicate<string> RefusesGet { get; set; } = _ => false;
+
     public TimeProvider Time => _real.Time;
 
     public TimeSpan Timeout => _real.Timeout;
@@ -67,6 +70,13 @@ internal sealed class FaultyBackend(GrainDbClient client) : IBackend
 
     public void Dispose() { }
 
+    private void NoteGet(string key)
+    {
+        Gets.Enqueue(key);
+        if (RefusesGet(key))
+            throw Forbidden;
+    }
+
     private object? OnKeys(string method, object?[] arguments, Func<object?> call)
     {
         if (method == nameof(IKeyBackend.ScanAsync))
@@ -74,7 +84,7 @@ internal sealed class FaultyBackend(GrainDbClient client) : IBackend
         if (method == nameof(IKeyBackend.GetAsync))
         {
             Interlocked.Increment(ref _rowsUsed);
-            Gets.Enqueue($"{arguments[1]}");
+            NoteGet($"{arguments[1]}");
         }
 
         return call();
@@ -85,7 +95,7 @@ internal sealed class FaultyBackend(GrainDbClient client) : IBackend
         if (arguments[0] is not TransactionPlan plan)
             return call();
         foreach (var read in plan.Reads)
-            Gets.Enqueue($"{read.Key}");
+            NoteGet($"{read.Key}");
         if (plan.Reads.Count > 0)
             return call();
         var rows = plan.Checks.Select(check => check.Key).Union(plan.Writes.Select(write => write.Key));
