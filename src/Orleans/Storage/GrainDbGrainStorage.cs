@@ -203,7 +203,7 @@ internal sealed partial class GrainDbGrainStorage(
             var accepted = StateFormat.IsState(stored) ? Subscriptions.Count(states.Decode<T>(stored.Value)!) : 0;
             if (Subscriptions.Count(state!) > accepted)
                 throw exception.About($"The stream has {accepted} subscribers, and no room for another");
-            var smaller = write with { Value = StateFormat.Compress(write.Value!.Value) };
+            var smaller = write with { Value = states.EncodeSmallest(state) };
             return await CommitAsync<T>(stateName, grain, [smaller], cancellationToken);
         }
     }

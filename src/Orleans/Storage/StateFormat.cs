@@ -46,8 +46,11 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
 
     public bool IsJson => _mediaType == RowJson.MediaType;
 
+    /// <summary>Whether all rows of a type are JSON. Those of <see cref="Subscriptions"/> may be compressed.</summary>
+    public bool StoresAsJson(Type type) => IsJson && !Subscriptions.AreOfType(type);
+
     /// <summary>For queries; null unless the serializer is a known one for JSON.</summary>
-    public ValueShape? ShapeOf<T>() => IsJson ? SerializerShapes.Find(serializer, typeof(T)) : null;
+    public ValueShape? ShapeOf<T>() => StoresAsJson(typeof(T)) ? SerializerShapes.Find(serializer, typeof(T)) : null;
 
     /// <summary>Tells which stored members are unknown; null unless the serializer is a known one for JSON.</summary>
     public MemberContract? ContractOf<T>() => ContractOf(typeof(T));
@@ -61,21 +64,24 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
 
     public static string Describe(string stateName, GrainId grain) => $"State '{stateName}' of grain {grain}";
 
-    /// <summary>Only for <see cref="Subscriptions"/> that do not fit otherwise.</summary>
-    public static Blob Compress(Blob value)
-    {
-        using var packed = new MemoryStream();
-        using (var packer = new GZipStream(packed, CompressionLevel.Optimal))
-            packer.Write(value.Bytes.Span);
-        return new(packed.ToArray(), Compressed);
-    }
-
     public string KeyOf(GrainId grain, string stateName) => $"{table.Root}{RowKey.Of(grain)}/{RowKey.Part(stateName)}";
 
     /// <summary>The beginning of the keys of all grains of a type.</summary>
     public string PrefixOf(GrainType type) => $"{table.Root}{RowKey.Part(type.AsSpan())}/";
 
-    public Blob Encode<T>(T state) => new(Serialize(state).ToMemory(), _mediaType);
+    public Blob Encode<T>(T state)
+    {
+        var bytes = Serialize(state).ToMemory();
+        return bytes.Length > Subscriptions.MaxPlainBytes && Subscriptions.Are(state)
+            ? Compress(bytes, CompressionLevel.Fastest)
+            : new(bytes, _mediaType);
+    }
+
+    /// <summary>
+    /// Only for <see cref="Subscriptions"/> that do not fit otherwise. With their many random ids,
+    /// <see cref="CompressionLevel.SmallestSize"/> gives a larger result than this level.
+    /// </summary>
+    public Blob EncodeSmallest<T>(T state) => Compress(Serialize(state).ToMemory(), CompressionLevel.Optimal);
 
     /// <summary>Reads a value back before it is stored.</summary>
     /// <returns>A sentence that names what the serializer loses; null if it loses nothing.</returns>
@@ -89,8 +95,8 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
             return null;
         try
         {
-            return StateComparison.FindDifference(original, restore(), kind) is { } member
-                ? $"The serializer does not restore {member}."
+            return StateComparison.FindDifference(original, restore(), kind) is { } difference
+                ? $"The serializer does not restore {difference}."
                 : null;
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
@@ -110,8 +116,16 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
         return Deserialize<T>(BinaryData.FromStream(packed));
     }
 
+    private static Blob Compress(ReadOnlyMemory<byte> bytes, CompressionLevel level)
+    {
+        using var packed = new MemoryStream();
+        using (var packer = new GZipStream(packed, level))
+            packer.Write(bytes.Span);
+        return new(packed.ToArray(), Compressed);
+    }
+
     private MemberContract? FindContract(Type type) =>
-        (IsJson && !Subscriptions.AreOfType(type) ? SerializerShapes.FindSettings(serializer) : null) switch
+        (StoresAsJson(type) ? SerializerShapes.FindSettings(serializer) : null) switch
         {
             Newtonsoft.Json.JsonSerializerSettings settings => new NewtonsoftTypes(settings).Of(type),
             JsonSerializerOptions options => SystemJsonContract.Of(options.GetTypeInfo(type)),

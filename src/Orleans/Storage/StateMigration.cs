@@ -17,7 +17,9 @@ internal sealed class StateMigration(
     IServiceProvider host
 ) : IGrainStateMigration
 {
-    public const string KeepSerializer = "Set the option GrainStorageSerializer to that of the old storage.";
+    public const string KeepSerializer =
+        "Set the option GrainStorageSerializer to that of the old storage, but only if this provider has stored "
+        + "nothing yet, because one serializer cannot read what another has written.";
 
     private const int CopiesAtOnce = 16;
 
@@ -87,7 +89,7 @@ internal sealed class StateMigration(
         }
         catch (GrainDbStorageException exception) when (exception.IsTooLarge && Subscriptions.Are(state.State))
         {
-            return await AddAsync<T>(key, StateFormat.Compress(value), cancellationToken);
+            return await AddAsync<T>(key, states.EncodeSmallest(state.State), cancellationToken);
         }
     }
 

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using GrainDb.Client;
 using GrainDb.Client.Core.Queries;
+using GrainDb.Client.Core.Values;
 using GrainDb.Providers.Rows;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
@@ -66,7 +67,7 @@ internal sealed class StateQueries(
         {
             try
             {
-                var page = await ReadAsync(text, convert, cancellationToken);
+                var page = await ReadAsync(typeof(TState), text, convert, cancellationToken);
                 if (text.Cursor is null && page is { Items: [], Examined: 0, Index: null })
                     await RefuseMisspeltAsync<TState>(type, stateName, cancellationToken);
                 return page;
@@ -83,14 +84,9 @@ internal sealed class StateQueries(
                 refusal.Message,
                 text,
                 ShapeOf<TState>(),
-                $"CreateIndexAsync<{NameOf(typeof(TGrain))}, {NameOf(typeof(TState))}>",
+                $"CreateIndexAsync<{ValueJson.NameOf(typeof(TGrain))}, {ValueJson.NameOf(typeof(TState))}>",
                 RefusalText.Quote(stateName)
             );
-
-        static string NameOf(Type named) =>
-            named.IsGenericType
-                ? $"{named.Name.Split('`')[0]}<{string.Join(", ", named.GenericTypeArguments.Select(NameOf))}>"
-                : named.Name;
     }
 
     public Task CreateIndexAsync<TGrain, TState>(
@@ -125,15 +121,16 @@ internal sealed class StateQueries(
         CancellationToken cancellationToken = default
     ) => services.GetRequiredKeyedService<UniqueStates>(storage).VerifyAsync(name, cancellationToken);
 
-    /// <summary>Queries see only JSON, so the states of another serializer need a plain scan.</summary>
+    /// <summary>Queries see only JSON, so states that are stored in another form need a plain scan.</summary>
     private async Task<FoundPage<TItem>> ReadAsync<TItem>(
+        Type state,
         QueryText text,
         Converter<Row, TItem> convert,
         CancellationToken cancellationToken
     )
     {
         var prefix = Encoding.UTF8.GetString(text.Prefix.Span);
-        if (states.IsJson)
+        if (states.StoresAsJson(state))
         {
             var found = await states.Table.QueryAsync(prefix, text.ToBody(), cancellationToken);
             return found.With(found.Items.Where(IsMatch).Select(row => convert(row)));
@@ -173,7 +170,7 @@ internal sealed class StateQueries(
 
         async Task<bool> HasRowsAsync(string name) =>
             await new QueryRun<Row>(KeysOf<TState>(type, name), shape: null, (text, token) =>
-                ReadAsync(text, row => row, token)
+                ReadAsync(typeof(TState), text, row => row, token)
             ).FirstOrDefaultAsync(cancellationToken)
                 is not null;
     }

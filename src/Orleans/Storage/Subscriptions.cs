@@ -3,11 +3,18 @@ using System.Collections;
 namespace GrainDb.Providers.Storage;
 
 /// <summary>
-/// The state in which Orleans keeps the subscribers of one stream. The agents of other providers and of 0.4.0 also
-/// write themselves there before they deliver. So a write that adds no subscriber must fit, if need be compressed.
+/// The state in which Orleans keeps the subscribers of one stream. Orleans writes the whole list at each change, and
+/// the database keeps each version for its retention, so a long list is stored compressed.
 /// </summary>
+/// <remarks>
+/// The agents of other providers and of 0.4.0 also write themselves there before they deliver. So a write that adds no
+/// subscriber must fit. Only such a write may use a stronger compression, and what that saves is its reserve.
+/// </remarks>
 internal static class Subscriptions
 {
+    /// <summary>A shorter list stays as the serializer has written it, so that a person can read it.</summary>
+    public const int MaxPlainBytes = 4096;
+
     public static bool Are<T>(T state) => state is not null && AreOfType(typeof(T));
 
     /// <summary>The class is private to Orleans.</summary>

@@ -7,12 +7,17 @@ using Microsoft.Extensions.Hosting;
 using Npgsql;
 using Orleans.Serialization;
 using Orleans.Storage;
+using Orleans.Streams.Core;
 
 namespace GrainDb.Providers.Tests.Moves;
 
 /// <summary>Follows docs/moving-from-adonet.md with its code: there, without PostgreSQL, and back.</summary>
 public sealed class GuideTests(Hosts hosts)
 {
+    /// <summary>So many subscriptions are stored compressed, with either serializer.</summary>
+    private const int Crowd = 60;
+
+    private static readonly StreamId Crowded = StreamId.Create("notes", "crowded");
     private static readonly string[] LikeHex = ["ada", "007", "0", "c+d", "0123456789ABCDEF0123456789abcdef"];
 
     private readonly string _service = NewName();
@@ -88,7 +93,15 @@ public sealed class GuideTests(Hosts hosts)
             await grains.GetGrain<ILedger>(key).AddAsync(texts);
         foreach (var key in _streams)
             await SubscribeAndRemindAsync(silo, key);
+        foreach (var _ in TestStream.Numbers(Crowd))
+            await SubscriptionsOf(silo)
+                .AddSubscription("events", Crowded, (GrainReference)grains.GetGrain<INoteGrain>(NewName()));
     }
+
+    private static IStreamSubscriptionManager SubscriptionsOf(RunningHost silo) =>
+        silo
+            .Services.GetRequiredService<IStreamSubscriptionManagerAdmin>()
+            .GetStreamSubscriptionManager(StreamSubscriptionManagerType.ExplicitSubscribeOnly);
 
     private static async Task AssertRefusedAsync(RunningHost silo)
     {
@@ -190,6 +203,7 @@ public sealed class GuideTests(Hosts hosts)
             await silo.Grains.GetGrain<ILedger>(key).AssertHasAsync(texts);
         foreach (var key in _streams)
             await AssertFlowsAsync(silo, key);
+        Assert.Equal(Crowd, (await SubscriptionsOf(silo).GetSubscriptions("events", Crowded)).Count());
         Assert.Equal(_reminders, await RemindersAsync(silo));
         Assert.Equal(["wake"], await silo.Services.GetRequiredService<Heard>().TakeAsync("alarm", 1));
     }
