@@ -41,7 +41,8 @@ internal sealed class FilePermissions(Func<string, UnixFileMode, bool> isDenied)
 
     /// <summary>A node's directory can have entries of others, such as <c>lost+found</c>.</summary>
     private static bool IsOwn(string path) =>
-        Path.GetFileName(path) is "LOCK" or "ranges" or "hints" or "cluster" || Path.GetExtension(path) == ".json";
+        Path.GetFileName(path) is "LOCK" or "ranges" or "hints" or "cluster"
+        || Path.GetExtension(path) is ".json" or ".jsonl";
 
     /// <summary>Any directory can be a mount of its own, and nothing reads a replica that was put aside.</summary>
     private static bool IsUsed(string path) => Path.GetFileName(path) is not ("lost+found" or "replica.damaged");

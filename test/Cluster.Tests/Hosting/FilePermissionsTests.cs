@@ -20,6 +20,7 @@ public sealed class FilePermissionsTests : IDisposable
         Directory.CreateDirectory(_node["ranges/lost+found"]);
         Directory.CreateDirectory(_node["cluster/replica.damaged"]);
         File.WriteAllText(_node["manifest.json"], "");
+        File.WriteAllText(_node["manifest-0.jsonl"], "");
         File.WriteAllText(_node["admin.key"], "");
     }
 
@@ -31,6 +32,7 @@ public sealed class FilePermissionsTests : IDisposable
     [InlineData("hints/x/1.log", UnixFileMode.UserRead)]
     [InlineData("cluster/node.pem", UnixFileMode.UserRead)]
     [InlineData("manifest.json", UnixFileMode.UserRead)]
+    [InlineData("manifest-0.jsonl", UnixFileMode.UserWrite)]
     public void A_path_that_the_node_needs_is_named(string path, UnixFileMode use) =>
         Assert.Contains($"{_node[path]};", Denying(path, use).CheckNode(_node.Path), StringComparison.Ordinal);
 

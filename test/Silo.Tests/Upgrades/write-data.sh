@@ -751,7 +751,7 @@ lose_journal() {
     start_embedded
     await call '/v1/kv/eventual/earlier?consistency=all' -f
     await call /health/may-stop -f
-    grep -qF laterActors data/node3/manifest.json || fail "node3 has no later actor"
+    grep -qF laterActors data/node3/manifest* || fail "node3 has no later actor"
 }
 
 # All nodes start without the directory of a range whose last write is in their journals, and so park its tail.

@@ -13,7 +13,8 @@ namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// <c>catalog.json</c>: the rows of the catalog as this node last saw them. A node that starts in a region which is
-/// cut off goes on with them. It is only a copy, so a node without a readable one waits for the catalog.
+/// cut off goes on with them. It is only a copy, so a node without a readable one waits for the catalog. The
+/// rows are in a <see cref="LineLog{T}"/>, which the file commits. Nodes pass a copy on as one <see cref="Content"/>.
 /// </summary>
 internal sealed partial class CatalogFile(
     INodeSettings node,
@@ -22,7 +23,10 @@ internal sealed partial class CatalogFile(
     ILogger<CatalogFile> logger
 ) : ICatalogStore
 {
+    /// <summary>Of a copy that has its rows in it. Up to 0.7.0 the file was such a copy.</summary>
     private const int Format = 1;
+
+    private const int FormatWithLog = 2;
 
     /// <summary>
     /// Rows that have not changed are written again this often, because the age of the copy decides whether its API
@@ -32,7 +36,11 @@ internal sealed partial class CatalogFile(
 
     private readonly string _path = Path.Combine(node.DataDirectory, "catalog.json");
     private readonly Lock _gate = new();
+    private readonly LineLog<Row> _log = new(storage.Files, node.DataDirectory, "catalog", CatalogFileJson.Default.Row);
     private (Timestamp Version, long At)? _saved;
+
+    // The log and the versions of its rows; null until this process has written one, and after a failure.
+    private (CommittedLog Log, Dictionary<string, ulong> Versions)? _written;
     private bool _hasFailed;
 
     public RangeDescriptor Location => storage.MetaRange;
@@ -60,11 +68,11 @@ internal sealed partial class CatalogFile(
                 time.GetUtcNow(),
                 [.. rows.Select(row => new Row(Encoding.UTF8.GetString(row.Key.Span), row.Version.Value, row.Value))]
             );
-            Write(version, JsonSerializer.SerializeToUtf8Bytes(content, CatalogFileJson.Default.Content));
+            Write(version, content);
         }
     }
 
-    /// <summary>Offers a view the bytes of such a file, this node's or another one's.</summary>
+    /// <summary>Offers a view a copy, this node's or another one's.</summary>
     public void Offer(byte[]? copy, CatalogCache view)
     {
         if (TryParse(copy) is var (snapshot, age))
@@ -77,20 +85,30 @@ internal sealed partial class CatalogFile(
         lock (_gate)
         {
             if (_saved is not var (known, _) || known < version)
-                Write(version, copy);
+                Write(version, JsonSerializer.Deserialize(copy, CatalogFileJson.Default.Content)!);
         }
     }
 
-    /// <returns>The bytes of the file; null if there are none.</returns>
+    /// <returns>The copy as JSON; null if there is none.</returns>
     public byte[]? TryRead()
     {
         lock (_gate)
         {
             try
             {
-                return storage.Files.FileExists(_path) ? DurableFile.ReadAll(storage.Files, _path) : null;
+                if (!storage.Files.FileExists(_path))
+                    return null;
+                var bytes = DurableFile.ReadAll(storage.Files, _path);
+                return
+                    JsonSerializer.Deserialize(bytes, CatalogFileJson.Default.Head)
+                        is { Format: FormatWithLog, Log: { } log } head
+                    ? JsonSerializer.SerializeToUtf8Bytes(
+                        new Content(Format, head.ConfirmedAt, ReadRows(log)),
+                        CatalogFileJson.Default.Content
+                    )
+                    : bytes;
             }
-            catch (Exception exception) when (exception is IOException or WalCorruptionException)
+            catch (Exception exception) when (exception is IOException or WalCorruptionException or JsonException)
             {
                 Complain(exception);
                 return null;
@@ -124,11 +142,11 @@ internal sealed partial class CatalogFile(
     /// <summary>
     /// If that fails, the old file goes: a restart must not take the node back behind what it has acted on.
     /// </summary>
-    private void Write(Timestamp version, byte[] content)
+    private void Write(Timestamp version, Content content)
     {
         try
         {
-            DurableFile.Replace(storage.Files, _path, content);
+            Store(content);
             (_saved, _hasFailed) = ((version, time.GetTimestamp()), false);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
@@ -137,6 +155,55 @@ internal sealed partial class CatalogFile(
             if (_saved?.Version != version)
                 Delete();
         }
+    }
+
+    private void Store(Content content)
+    {
+        var written = _written;
+        _written = null;
+        var before = written?.Log ?? FindStoredLog();
+        var versions = content.Rows.ToDictionary(row => row.Key, row => row.Version, StringComparer.Ordinal);
+        var log = written is var (known, old)
+            ? _log.Append(known, ChangesSince(old), versions.Count, content.Rows)
+            : _log.Begin(before, content.Rows);
+        var head = new Head(FormatWithLog, content.ConfirmedAt) { Log = log };
+        DurableFile.Replace(
+            storage.Files,
+            _path,
+            JsonSerializer.SerializeToUtf8Bytes(head, CatalogFileJson.Default.Head)
+        );
+        _written = (log, versions);
+        _log.DeleteReplaced(before, log);
+
+        Row[] ChangesSince(Dictionary<string, ulong> earlier) =>
+            [
+                .. content.Rows.Where(row => earlier.GetValueOrDefault(row.Key) != row.Version),
+                .. earlier.Keys.Where(key => !versions.ContainsKey(key)).Select(key => new Row(key, 0, default)),
+            ];
+    }
+
+    private CommittedLog? FindStoredLog()
+    {
+        try
+        {
+            return storage.Files.FileExists(_path)
+                ? JsonSerializer
+                    .Deserialize(DurableFile.ReadAll(storage.Files, _path), CatalogFileJson.Default.Head)
+                    ?.Log
+                : null;
+        }
+        catch (Exception exception) when (exception is IOException or WalCorruptionException or JsonException)
+        {
+            return null; // the new copy replaces what cannot be read
+        }
+    }
+
+    private Row[] ReadRows(CommittedLog log)
+    {
+        SortedDictionary<string, Row> rows = new(StringComparer.Ordinal);
+        foreach (var row in _log.Read(log, "The node writes a new copy when it reaches the catalog"))
+            rows[row.Key] = row;
+        return [.. rows.Values.Where(row => row.Version != 0)];
     }
 
     private void Delete()
@@ -168,6 +235,13 @@ internal sealed partial class CatalogFile(
 
     internal sealed record Content(int Format, DateTimeOffset ConfirmedAt, Row[] Rows);
 
+    /// <summary>The content of <c>catalog.json</c>.</summary>
+    internal sealed record Head(int Format, DateTimeOffset ConfirmedAt)
+    {
+        public CommittedLog? Log { get; init; }
+    }
+
+    /// <summary>In the log, a row with the version zero is deleted.</summary>
     internal sealed record Row(string Key, ulong Version, ReadOnlyMemory<byte> Value)
     {
         public ScanItem ToItem() => new(MetaRows.Bytes(Key), new Timestamp(Version), MetaRows.ContentType, Value);
@@ -179,5 +253,6 @@ internal sealed partial class CatalogFile(
         RespectNullableAnnotations = true
     )]
     [JsonSerializable(typeof(Content))]
+    [JsonSerializable(typeof(Head))]
     internal sealed partial class CatalogFileJson : JsonSerializerContext;
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
@@ -12,10 +11,10 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Storage;
 
 /// <summary>
-/// <c>manifest.json</c>: the replicas that this node has, and the ids of those that it had. A replica is listed before
-/// its directory is created. It is marked as opened once its log exists, before its first record and first promise. So
-/// a marked replica without files was lost, and must not be replaced by an empty one. An unmarked replica has never
-/// told other nodes anything.
+/// The replicas that this node has, and the ids of those that it had (<see cref="ManifestFiles"/>). A replica is listed
+/// before its directory is created. It is marked as opened once its log exists, before its first record and first
+/// promise. So a marked replica without files was lost, and must not be replaced by an empty one. An unmarked replica
+/// has never told other nodes anything.
 /// <para>
 /// The id of a removed replica stays in the manifest while its range exists. It is written before the files are
 /// deleted. So after a crash no half-deleted replica is used, and the id cannot be created again.
@@ -24,25 +23,15 @@ namespace GrainDb.Engine.Storage;
 /// </summary>
 internal sealed class ReplicaManifest
 {
-    private const string FileName = "manifest.json";
-
     /// <summary>Each release raises it, so that earlier releases refuse its directories. 0.7.0 has 7.</summary>
-    private const int Format = 8;
+    internal const int Format = 8;
 
-    /// <summary>Has no eventual replicas.</summary>
-    private const int OldestFormat = 2;
-
-    private readonly IWalFileSystem _files;
-    private readonly string _path;
+    private readonly ManifestFiles _files;
     private volatile Content _content;
 
-    // The last write has failed, so the file may differ from the memory.
-    private bool _isInDoubt;
-
-    private ReplicaManifest(IWalFileSystem files, string path, Content content)
+    private ReplicaManifest(ManifestFiles files, Content content)
     {
         _files = files;
-        _path = path;
         _content = content;
     }
 
@@ -84,7 +73,7 @@ internal sealed class ReplicaManifest
         public IReadOnlyList<Guid>? LaterActors { get; init; }
     }
 
-    /// <summary>The content of the file.</summary>
+    /// <summary>The whole manifest.</summary>
     /// <param name="Format">Version of the format.</param>
     /// <param name="Replicas">The replicas, by range.</param>
     /// <param name="Removed">The ids of removed replicas, by range. They can never be created again.</param>
@@ -98,10 +87,8 @@ internal sealed class ReplicaManifest
         Guid? MetaOfferedTo
     )
     {
-        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool HasJournal { get; init; }
 
-        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public Guid? HintLog { get; init; }
     }
 
@@ -133,7 +120,7 @@ internal sealed class ReplicaManifest
     {
         try
         {
-            Load(files, directory);
+            ManifestFiles.ReadHead(files, directory);
         }
         catch (Exception exception)
             when (exception is IOException or UnauthorizedAccessException or WalCorruptionException)
@@ -147,7 +134,7 @@ internal sealed class ReplicaManifest
     {
         try
         {
-            return Load(files, directory).IsRaised;
+            return ManifestFiles.ReadHead(files, directory)?.Format == Format;
         }
         catch (Exception exception)
             when (exception
@@ -162,47 +149,21 @@ internal sealed class ReplicaManifest
     }
 
     /// <exception cref="NodeStartException">A later release has used the directory.</exception>
-    /// <exception cref="WalCorruptionException">The file is damaged.</exception>
+    /// <exception cref="WalCorruptionException">A file is damaged or missing.</exception>
     public static ReplicaManifest Load(IWalFileSystem files, string directory)
     {
-        var path = Path.Combine(directory, FileName);
-        if (!files.FileExists(path))
+        var head = ManifestFiles.ReadHead(files, directory);
+        if (head is null)
         {
-            RequireUnused(files, directory, path);
-            return new(
-                files,
-                path,
-                new Content(
-                    Format - 1, // until it is raised, the last release may still take the directory
-                    ImmutableSortedDictionary<long, Entry>.Empty,
-                    ImmutableSortedDictionary<long, ImmutableArray<Guid>>.Empty,
-                    null
-                )
-            );
+            RequireUnused(files, directory);
+            head = new(Format - 1, MetaOfferedTo: null) // until it is raised, the last release may take the directory
+            {
+                Replicas = ImmutableSortedDictionary<long, Entry>.Empty,
+                Removed = ImmutableSortedDictionary<long, ImmutableArray<Guid>>.Empty,
+            };
         }
 
-        try
-        {
-            // The format comes first, because a later one may have other members.
-            using var json = JsonDocument.Parse(DurableFile.ReadAll(files, path));
-            if (FormatOf(json.RootElement) is var format and > Format)
-                throw new NodeStartException(
-                    $"a later release has used {directory}: its manifest has format {format}, and this release reads "
-                        + $"up to {Format}. Start the later release again"
-                );
-            var content = json.Deserialize(ReplicaManifestJson.Default.Content);
-            if (content is not { Format: >= OldestFormat and <= Format })
-                throw new WalCorruptionException(
-                    path,
-                    0,
-                    $"unknown format {content?.Format}; this version reads formats {OldestFormat} to {Format}"
-                );
-            return new(files, path, content);
-        }
-        catch (JsonException exception)
-        {
-            throw new WalCorruptionException(path, exception.BytePositionInLine ?? 0, exception.Message);
-        }
+        return new(ManifestFiles.Open(files, directory, head, out var content), content);
     }
 
     /// <summary>Shuts earlier releases out of the directory. Must precede everything that they cannot read.</summary>
@@ -215,13 +176,9 @@ internal sealed class ReplicaManifest
         }
         catch (DiskFullException)
         {
-            // An upgrade must not need space. Every release begins the file with this text, and one byte cannot tear.
-            var start = "{\"format\":"u8;
-            if (!DurableFile.ReadAll(_files, _path).AsSpan().StartsWith(start))
+            // An upgrade must not need space.
+            if (!_files.TryRaiseInPlace())
                 throw;
-            using var file = _files.Open(_path);
-            file.Write(start.Length, [(byte)('0' + Format)]);
-            file.Sync();
             _content = raised;
         }
     }
@@ -241,10 +198,10 @@ internal sealed class ReplicaManifest
     /// <summary>
     /// Notes what has become of tails. That raises the format, because an earlier release would overlook it.
     /// </summary>
-    public void Change(IEnumerable<RangeId> ranges, Func<Entry, Entry> change)
+    public void Change(IReadOnlyCollection<RangeId> ranges, Func<Entry, Entry> change)
     {
         var changed = ranges.Select(range => KeyValuePair.Create(range.Value, change(Find(range)!)));
-        Write(_content with { Format = Format, Replicas = _content.Replicas.SetItems(changed) });
+        Write(_content with { Format = Format, Replicas = _content.Replicas.SetItems(changed) }, ranges);
     }
 
     public Entry? Find(RangeId range) => _content.Replicas.GetValueOrDefault(range.Value);
@@ -286,7 +243,14 @@ internal sealed class ReplicaManifest
             };
         }
 
-        Write(_content with { Replicas = replicas.ToImmutable(), Removed = removed });
+        Write(
+            _content with
+            {
+                Replicas = replicas.ToImmutable(),
+                Removed = removed,
+            },
+            planned.Select(plan => plan.Range)
+        );
         return null;
     }
 
@@ -298,7 +262,7 @@ internal sealed class ReplicaManifest
         if (entry.IsOpened)
             return;
         var opened = entry with { IsOpened = true, HasHardState = !entry.IsEventual };
-        Write(_content with { Replicas = _content.Replicas.SetItem(range.Value, opened) });
+        Write(_content with { Replicas = _content.Replicas.SetItem(range.Value, opened) }, range);
     }
 
     /// <summary>Sets the first configuration of a replica that was never opened.</summary>
@@ -312,7 +276,13 @@ internal sealed class ReplicaManifest
             throw new InvalidOperationException(
                 $"replica {replica} of range {range} already has a configuration or was opened"
             );
-        Write(_content with { Replicas = _content.Replicas.SetItem(range.Value, entry with { Initial = initial }) });
+        Write(
+            _content with
+            {
+                Replicas = _content.Replicas.SetItem(range.Value, entry with { Initial = initial }),
+            },
+            range
+        );
     }
 
     /// <summary>Commits this node's replica of the catalog to the first replica that asks.</summary>
@@ -329,14 +299,15 @@ internal sealed class ReplicaManifest
             {
                 Replicas = _content.Replicas.SetItem(range.Value, entry),
                 Removed = WithRemoved(_content.Removed, range, Find(range)!.Id),
-            }
+            },
+            range
         );
 
     /// <summary>The first half of a removal: retires the id, so that it cannot be created again.</summary>
     public void Retire(RangeId range, Guid replica)
     {
         if (!IsRemoved(range, replica))
-            Write(_content with { Removed = WithRemoved(_content.Removed, range, replica) });
+            Write(_content with { Removed = WithRemoved(_content.Removed, range, replica) }, range);
     }
 
     /// <summary>
@@ -346,7 +317,7 @@ internal sealed class ReplicaManifest
     {
         var removed = IsRemoved(range, replica) ? _content.Removed : WithRemoved(_content.Removed, range, replica);
         if (Find(range)?.Id == replica)
-            Write(_content with { Replicas = _content.Replicas.Remove(range.Value), Removed = removed });
+            Write(_content with { Replicas = _content.Replicas.Remove(range.Value), Removed = removed }, range);
     }
 
     /// <summary>Removes everything about a deleted range. Range ids are never reused.</summary>
@@ -356,7 +327,8 @@ internal sealed class ReplicaManifest
             {
                 Replicas = _content.Replicas.Remove(range.Value),
                 Removed = _content.Removed.Remove(range.Value),
-            }
+            },
+            range
         );
 
     /// <summary>The ranges of which this node has or had a replica.</summary>
@@ -364,7 +336,7 @@ internal sealed class ReplicaManifest
         [.. _content.Replicas.Keys.Union(_content.Removed.Keys).Select(id => new RangeId(id))];
 
     /// <summary>The manifest is older than all replicas. An empty one would count them as retired.</summary>
-    private static void RequireUnused(IWalFileSystem files, string directory, string path)
+    private static void RequireUnused(IWalFileSystem files, string directory)
     {
         var ranges = Path.Combine(directory, NodeStorage.RangesName);
         if (
@@ -372,19 +344,11 @@ internal sealed class ReplicaManifest
             || (files.DirectoryExists(ranges) && files.ListDirectories(ranges).Any(name => name.All(char.IsAsciiDigit)))
         )
             throw new WalCorruptionException(
-                path,
+                Path.Combine(directory, ManifestFiles.FileName),
                 0,
                 "the file is missing, but the node has data. Put it back, or start the node with an empty directory"
             );
     }
-
-    private static int FormatOf(JsonElement content) =>
-        content.ValueKind == JsonValueKind.Object
-        && content.TryGetProperty("format", out var member)
-        && member.ValueKind == JsonValueKind.Number
-        && member.TryGetInt32(out var format)
-            ? format
-            : 0;
 
     private static ImmutableSortedDictionary<long, ImmutableArray<Guid>> WithRemoved(
         ImmutableSortedDictionary<long, ImmutableArray<Guid>> removed,
@@ -393,26 +357,15 @@ internal sealed class ReplicaManifest
     ) => removed.SetItem(range.Value, removed.TryGetValue(range.Value, out var known) ? known.Add(replica) : [replica]);
 
     /// <summary>
-    /// Writes the file before the memory changes, so that the node never acts on something that a crash could undo.
+    /// Writes the files before the memory changes, so that the node never acts on something that a crash could undo.
     /// </summary>
-    private void Write(Content changed)
+    /// <param name="changed">The new manifest.</param>
+    /// <param name="ranges">All ranges whose replica or removed ids differ in it.</param>
+    private void Write(Content changed, params IEnumerable<RangeId> ranges)
     {
-        if (changed == _content && !_isInDoubt)
+        if (changed == _content && !_files.IsInDoubt)
             return;
-        _isInDoubt = true;
-        DurableFile.Replace(
-            _files,
-            _path,
-            JsonSerializer.SerializeToUtf8Bytes(changed, ReplicaManifestJson.Default.Content)
-        );
-        (_content, _isInDoubt) = (changed, false);
+        _files.Write(changed, [.. ranges.Select(range => range.Value)]);
+        _content = changed;
     }
 }
-
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
-    IgnoreReadOnlyProperties = true,
-    RespectRequiredConstructorParameters = true
-)]
-[JsonSerializable(typeof(ReplicaManifest.Content))]
-internal sealed partial class ReplicaManifestJson : JsonSerializerContext;
