@@ -43,6 +43,9 @@ internal sealed record SagaCall(
     /// </summary>
     public bool KeepsDetails { get; init; }
 
+    /// <inheritdoc cref="SagaStep.NeedsUndo"/>
+    public bool NeedsUndo { get; init; } = true;
+
     /// <summary>What an external service recognizes all attempts by.</summary>
     public string IdempotencyKey =>
         $"{Saga}/{(SagaFaults.NewKeyPerAttempt ? $"{Step}#{Attempt}" : Step)}/{(IsUndo ? "undo" : "do")}";
@@ -64,6 +67,7 @@ internal sealed record SagaCall(
             SendsOutput = saga.SendsOutputs,
             Cause = isUndo && saga.Definition.HasCauses ? saga.Cause : null,
             KeepsDetails = saga.Definition.HasCauses,
+            NeedsUndo = step.Step.NeedsUndo,
         };
 
     /// <summary>

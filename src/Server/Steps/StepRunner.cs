@@ -50,6 +50,10 @@ internal sealed class StepRunner(
                 ? await records.RejectAsync(call, rejected.Message, details, cancellationToken)
                 : new SagaCallResult(SagaCallStatus.Rejected, details, SagaLimits.Shorten(rejected.Message));
         }
+        catch (LateCallException late)
+        {
+            return new SagaCallResult(SagaCallStatus.Transient, default, late.Message);
+        }
         catch (BrokenStepException broken)
         {
             return new SagaCallResult(SagaCallStatus.Bug, default, broken.Message);
@@ -94,7 +98,8 @@ internal sealed class StepRunner(
 
     /// <remarks>
     /// The transaction is serializable and reads both records, so it commits only if the rules would still decide the
-    /// same. It needs none of the decision's checks.
+    /// same. It needs none of the decision's checks. But a step that needs no undo never gets the record that stops a
+    /// late action, so the saga's log must still have it scheduled after the application's code has run.
     /// </remarks>
     private Task<SagaCallResult> TransactAsync(RegisteredStep step, SagaCall call, StepContext context)
     {
@@ -121,6 +126,8 @@ internal sealed class StepRunner(
                     else
                         output = Storable(await handler.DoAsync(call.Input, txn, context));
                     decision = EffectDecision.ByPlan(keys, call, new EffectPlan.Carry([], [], output));
+                    if (!call.NeedsUndo)
+                        await RequireScheduledAsync(open, call, context.CancellationToken);
                 }
 
                 return await open.CallAsync(
@@ -135,6 +142,19 @@ internal sealed class StepRunner(
             },
             cancellationToken: context.CancellationToken
         );
+    }
+
+    private async Task RequireScheduledAsync(NodeTransaction open, SagaCall call, CancellationToken cancellationToken)
+    {
+        // The reader of logs needs all services of sagas, so the constructor of one cannot take it.
+        var steps = services.GetRequiredService<RemoteSteps>();
+        var isScheduled = await open.CallAsync(
+            RecordsCall,
+            async (_, _, token) => await steps.IsScheduledAsync(call, token),
+            cancellationToken
+        );
+        if (!isScheduled)
+            throw new LateCallException();
     }
 
     private static JsonElement Storable(JsonElement output) =>
@@ -153,4 +173,7 @@ internal sealed class StepRunner(
             throw new BrokenStepException(exception.Message, exception);
         }
     }
+
+    /// <summary>Rolls the step's transaction back.</summary>
+    private sealed class LateCallException() : Exception("the saga no longer waits for this call");
 }

@@ -1,6 +1,8 @@
 using System.Text;
 using GrainDb.Client;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Sagas;
+using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Server;
 
@@ -10,6 +12,11 @@ namespace GrainDb.Cluster.Tests.Steps;
 [Collection(nameof(BankNodes))]
 public sealed class StepSagaTests(BankNodes nodes)
 {
+    private const string WithoutUndo = """
+        {"steps":[{"name":"charge","service":"bank","action":"charge","needsUndo":false,"timeout":"3m",
+          "retry":{"forwardAttempts":1}}]}
+        """;
+
     private readonly Bank _bank = nodes.Bank;
     private readonly Sagas.SagaClient _sagas = new(nodes.Cluster);
 
@@ -63,6 +70,53 @@ public sealed class StepSagaTests(BankNodes nodes)
         Assert.Equal(("compensated", "charge was rejected: too poor"), (saga.Summary.Status, saga.Summary.Reason));
         Assert.Equal((0, 0), await nodes.EffectsAsync("poor"));
         Assert.DoesNotContain(_bank.RunsOf("poor"), run => run.IsUndo);
+    }
+
+    [Fact]
+    public async Task A_step_that_needs_no_undo_commits_while_its_saga_waits_for_it()
+    {
+        await _sagas.DefineAsync("final", WithoutUndo);
+
+        await _sagas.StartAsync(0, "final", "final", """{"account":"final","amount":5}""");
+
+        Assert.Equal("completed", (await _sagas.EndAsync(0, "final")).Summary.Status);
+        Assert.Equal((1, 0), await nodes.EffectsAsync("final"));
+    }
+
+    /// <summary>The call of a former leader is still in the step's code when that of the new one fails.</summary>
+    [Fact]
+    public async Task A_late_call_of_a_step_that_needs_no_undo_has_no_effect_after_the_saga_has_turned_back()
+    {
+        const int LateAttempt = 7;
+        var token = TestContext.Current.CancellationToken;
+        var scheduled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var held = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _bank.Scripts["former"] = async run =>
+        {
+            var isLate = run.Context.Attempt == LateAttempt;
+            (isLate ? held : scheduled).TrySetResult();
+            await (isLate ? release : held).Task.WaitAsync(Hanging.Limit, token);
+            if (!isLate)
+                throw new TimeoutException("the only attempt fails");
+        };
+        await _sagas.DefineAsync("former", WithoutUndo);
+        await _sagas.StartAsync(0, "former", "former", """{"account":"former","amount":5}""");
+        await scheduled.Task.WaitAsync(Hanging.Limit, token);
+        var log = await nodes.Cluster.Service<SagaLog>(1).ReadAsync("former", GrainDbCluster.Timeout, token);
+        var state = SagaState.Of(log.Definition!, log.Rows.Select(row => SagaJson.Decode(row.Span)));
+        var call = SagaCall.Of(state, state.Find("charge"), isUndo: false, LateAttempt);
+        var late = nodes.Cluster.Service<SagaServiceRegistry>(1).Find("bank")!.CallAsync(call, token);
+
+        Assert.Equal("compensated", (await _sagas.EndAsync(0, "former")).Summary.Status);
+        release.SetResult();
+
+        var answer = await late.WaitAsync(Hanging.Limit, token);
+        Assert.Equal((0, 0), await nodes.EffectsAsync("former"));
+        Assert.Equal(
+            (SagaCallStatus.Transient, "the saga no longer waits for this call"),
+            (answer.Status, answer.Reason)
+        );
     }
 
     [Fact]

@@ -80,6 +80,12 @@ internal sealed class RemoteSteps(SagaLog log, RegisteredActions actions, CallRe
         );
     }
 
+    /// <summary>Whether the saga's log still has a call scheduled. Also for the steps of a silo.</summary>
+    /// <exception cref="GrainDbException">The log cannot be read.</exception>
+    public async Task<bool> IsScheduledAsync(SagaCall call, CancellationToken cancellationToken) =>
+        await ReadStateAsync(call.Saga, call.Timeout, cancellationToken) is { } state
+        && StepCallId.Of(call).FindIn(state) is not null;
+
     private static void RequireRecorded(SagaCallResult answer)
     {
         if (answer.Status == SagaCallStatus.Bug)
@@ -110,12 +116,7 @@ internal sealed class RemoteSteps(SagaLog log, RegisteredActions actions, CallRe
     {
         if (!SagaId.IsValid(saga))
             throw NotScheduled;
-        var read = await log.ReadAsync(saga, budget.Left, cancellationToken);
-        if (read.Failure is { } unread)
-            throw new GrainDbException(unread);
-        if (read.Definition is null)
-            throw NotScheduled;
-        var state = SagaState.Of(read.Definition, read.Rows.Select(row => SagaJson.Decode(row.Span)));
+        var state = await ReadStateAsync(saga, budget.Left, cancellationToken) ?? throw NotScheduled;
         var call = find(state) ?? throw NotScheduled;
         var step = state.Find(call.Step).Step;
         if (
@@ -126,5 +127,16 @@ internal sealed class RemoteSteps(SagaLog log, RegisteredActions actions, CallRe
         return actions.IsTransactional(step.Service, step.Action) == true
             ? (call with { Timeout = budget.Left }, step.Service)
             : throw Invalid($"action '{step.Action}' of service '{step.Service}' is not registered as transactional");
+    }
+
+    /// <summary>Returns null if there is no such saga.</summary>
+    private async Task<SagaState?> ReadStateAsync(string saga, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var read = await log.ReadAsync(saga, timeout, cancellationToken);
+        if (read.Failure is { } unread)
+            throw new GrainDbException(unread);
+        return read.Definition is null
+            ? null
+            : SagaState.Of(read.Definition, read.Rows.Select(row => SagaJson.Decode(row.Span)));
     }
 }
