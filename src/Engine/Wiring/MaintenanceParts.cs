@@ -7,22 +7,30 @@ namespace GrainDb.Engine.Wiring;
 /// <summary>The loops that keep a node's disk and memory in order.</summary>
 internal sealed class MaintenanceParts
 {
-    public MaintenanceParts(NodeEnvironment host, ReplicaParts replicas, ControlParts control)
+    public MaintenanceParts(
+        NodeEnvironment host,
+        ReplicaParts replicas,
+        ControlParts control,
+        PartitionParts partitions
+    )
     {
         var (node, options, scheduler, time) = (host.Settings, host.Storage, host.Scheduler, host.Time);
         var (storage, memory, runs, view) = (replicas.Storage, replicas.Memory, replicas.Runs, control.View);
         Roles = new(replicas.Strong, replicas.Eventual, view, control.Handover, control.Observer);
         Garbage = new(view, storage, memory, runs, host.Clock, scheduler);
         var idle = new IdleGarbage(
-            node,
+            host.Nodes,
             replicas.Strong,
+            replicas.Eventual,
             storage,
             memory,
             host.Clock,
             view,
             Garbage,
             options,
+            host.Eventual,
             control.Elections,
+            partition => partitions.Repair.Request(partition),
             time
         );
         var multiRegion = new MultiRegionRanges(node, replicas.Strong, view, time, host.Log<MultiRegionRanges>());

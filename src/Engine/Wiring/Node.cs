@@ -34,7 +34,7 @@ internal sealed class Node : IDisposable
         Moves = new(host, Replicas, Control);
         Colocation = new(host, Replicas, Control, Requests);
         Repairs = new(host, Replicas, Control, Requests);
-        Maintenance = new(host, Replicas, Control);
+        Maintenance = new(host, Replicas, Control, Partitions);
         Topology = new(host, Replicas, Control, Moves);
         Backups = new(host, Control, Requests, Partitions, Moves, _stopping.Token);
 

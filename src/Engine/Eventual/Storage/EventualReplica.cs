@@ -181,6 +181,19 @@ internal sealed partial class EventualReplica : ILoggedReplica, IDisposable
     public bool HasForgettable(Interfaces.Keys.Timestamp notAfter) =>
         _store.Dead(notAfter, after: null, inRuns: true).Any(pair => !pair.Value.IsForgotten);
 
+    /// <summary>Returns the <see cref="GarbageForecast"/>; null if the states cannot be read now.</summary>
+    public Interfaces.Keys.Timestamp? ForecastGarbage()
+    {
+        try
+        {
+            return HasDamagedRun ? null : GarbageForecast.Of(_store);
+        }
+        catch (Exception exception) when (IsUnreadable(exception))
+        {
+            return null;
+        }
+    }
+
     /// <summary>Ends the results of requests whose time is over. Without it only a write with a key does.</summary>
     public void ExpireRequests()
     {
@@ -361,9 +374,15 @@ internal sealed partial class EventualReplica : ILoggedReplica, IDisposable
             writer.WriteBlock(block.Written);
             WriteRequests(writer, block, cancellationToken);
         });
+        bool wasEmptied;
         lock (_gate)
+        {
+            // Nobody may write here again, and the remains of many small partitions add up.
+            wasEmptied = stateBytes == 0 && _checkpointedBytes > 0;
             _checkpointedBytes = stateBytes;
-        if (freesFullDisk)
+        }
+
+        if (freesFullDisk || wasEmptied)
             _log.AskToShrink();
         _log.Trim(stateBytes, start.Next, pace, cancellationToken);
         return start;

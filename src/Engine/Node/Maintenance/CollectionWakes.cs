@@ -6,9 +6,9 @@ namespace GrainDb.Engine.Maintenance;
 
 /// <summary>
 /// Says when a range that is out of memory is woken, so that it collects and gives its disk space back. A replica that
-/// is unloaded tells from which GC threshold on that is worth it. These notes end with the process, so each large
-/// range that has told nothing since the start is woken once, and a small one for its next
-/// <see cref="Erasure"/>. Not thread-safe.
+/// is unloaded tells from which GC threshold on that is worth it. For an eventual partition, the threshold is the time
+/// up to which a round forgets dead keys. These notes end with the process, so each large range that has told nothing
+/// since the start is woken once, and a small one for its next <see cref="Erasure"/>. Not thread-safe.
 /// </summary>
 internal sealed class CollectionWakes(TimeProvider time)
 {
@@ -38,6 +38,9 @@ internal sealed class CollectionWakes(TimeProvider time)
     /// <param name="range">A range whose replica is unloaded.</param>
     /// <param name="threshold">The GC threshold that would free much of it; null if none would.</param>
     public void Note(RangeId range, Timestamp? threshold) => _thresholds[range] = threshold;
+
+    /// <summary>A replica is unloaded without telling anything, so its last note is outdated.</summary>
+    public void DropNote(RangeId range) => _thresholds.Remove(range);
 
     /// <summary>Whether a range can free much: its retention allows a threshold that it has not reached.</summary>
     public bool IsRipe(RangeId range, Timestamp reached, Timestamp allowed) =>

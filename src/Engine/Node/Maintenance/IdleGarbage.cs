@@ -1,4 +1,5 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Memory;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
@@ -14,19 +15,24 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Maintenance;
 
 /// <summary>
-/// Wakes strong ranges that have left memory before their garbage could go (<see cref="CollectionWakes"/>). Only the
-/// loop of <see cref="RangeMaintenance"/> uses it.
+/// Wakes ranges that have left memory before their garbage could go (<see cref="CollectionWakes"/>). A strong range
+/// elects a leader, which collects. An eventual partition is compared, after which its first replica leads a round of
+/// forgetting. If that does not end, the replicas note the same time again. Only the loop of
+/// <see cref="RangeMaintenance"/> uses it.
 /// </summary>
 internal sealed class IdleGarbage(
-    INodeSettings node,
+    INodes nodes,
     ReplicaHost host,
+    EventualHost eventual,
     NodeStorage storage,
     MemoryGuard memory,
     HybridLogicalClock clock,
     CatalogCache catalog,
     GarbageCollection garbage,
     IStorageSettings options,
+    EventualOptions eventualOptions,
     Elections elections,
+    Action<RangeId> requestComparison,
     TimeProvider time
 )
 {
@@ -35,12 +41,23 @@ internal sealed class IdleGarbage(
     /// <summary>Call it before a replica of any family is unloaded.</summary>
     public void NoteUnloading(RangeId range)
     {
+        if (eventual.FindOpen(range) is { } partition)
+        {
+            // The forecast overlooks mortal keys that are a small part of the runs.
+            var look = partition.GetFigures().Mortal > 0 ? Erasure.NextAfter(clock.Now()) : default(Timestamp?);
+            _wakes.Note(range, new[] { look, partition.ForecastGarbage() }.Min());
+            return;
+        }
+
         if (host.FindSlot(range)?.Replica is not { IsLoaded: true } replica)
             return;
         var reached = replica.GetFigures().GcThreshold;
         var erasing = Erasure.NextAfter(reached.IsZero ? clock.Now() : reached);
         _wakes.Note(range, new[] { erasing, replica.FindShrinkingThreshold(), FindLastThreshold(replica) }.Min());
     }
+
+    /// <summary>Call it instead when file descriptors are short, because a forecast may have to open runs.</summary>
+    public void NoteHurriedUnloading(RangeId range) => _wakes.DropNote(range);
 
     /// <summary>Whether a range should stay in memory, because it would forget that it is erasing.</summary>
     public bool HasGarbageToErase(RangeId range) => host.FindSlot(range)?.Replica is { HasGarbageToErase: true };
@@ -62,16 +79,29 @@ internal sealed class IdleGarbage(
         if (catalog.Current is not { } snapshot || !HasRoom())
             return;
         _wakes.IsDiskFull = storage.Room.FullReason is not null;
-        var own = snapshot
-            .Ranges.Where(range => storage.FindReplica(range.Id) is { IsEventual: false, IsOpened: true })
-            .Where(range => range.On(node.Name) is not null);
-        var unloaded = own.Where(range => host.FindOpen(range.Id) is null)
-            .Select(range => (range.Id, garbage.AllowedIn(range)));
-        if (_wakes.TakeDue(unloaded, own.Select(range => range.Id).Where(IsLeaderless), IsLarge) is not { } due)
+        var own = snapshot.Ranges.Where(range => range.On(nodes.Self) is not null);
+        var strong = own.Where(range => storage.FindReplica(range.Id) is { IsEventual: false, IsOpened: true });
+        var unloaded = strong
+            .Where(range => host.FindOpen(range.Id) is null)
+            .Select(range => (range.Id, garbage.AllowedIn(range)))
+            .Concat(
+                own.Where(CouldForgetIfWoken)
+                    .Select(range => (range.Id, clock.Now().Add(-eventualOptions.TombstoneAge)))
+            );
+        if (_wakes.TakeDue(unloaded, strong.Select(range => range.Id).Where(IsLeaderless), IsLarge) is not { } due)
             return;
         _wakes.Forget(range => snapshot.FindRange(range) is null);
-        elections.Demand(due, ElectionReason.Collection);
+        if (eventual.IdOf(due) is null)
+            elections.Demand(due, ElectionReason.Collection);
+        else
+            requestComparison(due);
     }
+
+    /// <summary>A round of forgetting needs all nodes of its partition.</summary>
+    private bool CouldForgetIfWoken(RangeDescriptor range) =>
+        storage.FindReplica(range.Id) is { IsEventual: true, IsOpened: true }
+        && eventual.FindOpen(range.Id) is null
+        && range.Nodes.All(nodes.IsUp);
 
     private bool IsLeaderless(RangeId range) =>
         host.FindLeader(range) is null && LeaderHint.Of(host.FindOpen(range)).Serving is null;

@@ -108,8 +108,10 @@ internal sealed class RangeMaintenance(
             var range = slot.Range;
             if (slot.IdleFor < ShortestIdle || range == RangeId.Meta || host.ColdStartFor(range) > TimeSpan.Zero)
                 continue;
-            if (!multiRegion.StaysLoaded(range) && !NeedsLeader(range) && !Descriptors.HasFree(FreeDescriptors))
-                await replicas.HostOf(range).UnloadAsync(range, stopping);
+            if (multiRegion.StaysLoaded(range) || NeedsLeader(range) || Descriptors.HasFree(FreeDescriptors))
+                continue;
+            idleGarbage.NoteHurriedUnloading(range);
+            await replicas.HostOf(range).UnloadAsync(range, stopping);
         }
     }
 

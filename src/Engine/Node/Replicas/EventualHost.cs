@@ -6,6 +6,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Replicas;
@@ -54,6 +55,13 @@ internal sealed class EventualHost(
     /// <summary>The id of this node's replica, if it has one that is eventual.</summary>
     public Guid? IdOf(RangeId partition) =>
         Storage.FindReplica(partition) is { IsEventual: true } entry ? entry.Id : null;
+
+    /// <summary>
+    /// Whether this node has one of the partition's first replicas, and has never opened it. Such a replica has no key,
+    /// and needs no repair.
+    /// </summary>
+    public bool IsUnused(RangeId partition) =>
+        Storage.FindReplica(partition) is { IsOpened: false } entry && entry.Initial != RangeConfiguration.Unknown;
 
     /// <summary>
     /// The replica with this id, opened where it is idle; null when it is not here, or cannot be used now.

@@ -76,6 +76,7 @@ internal sealed class AntiEntropy(
 
     /// <summary>
     /// A node that was away may have missed writes, and hints for it may be lost: compares the replicas that it shares.
+    /// A replica that was never used stays closed. It has nothing to give, and a partner that has keys opens it.
     /// </summary>
     private void RequestForArrivals()
     {
@@ -87,7 +88,10 @@ internal sealed class AntiEntropy(
         if (arrived.Count == 0)
             return;
         foreach (var partition in partitions.Own.Where(partition => partition.Range.Nodes.Any(arrived.Contains)))
-            ScheduleOf(partition.Range.Id).Request();
+        {
+            if (!host.IsUnused(partition.Range.Id))
+                ScheduleOf(partition.Range.Id).Request();
+        }
     }
 
     /// <summary>
@@ -128,7 +132,8 @@ internal sealed class AntiEntropy(
             var isAwaited =
                 partition.MustCompareStayer
                 && host.FindSlot(partition.Range.Id)?.ComparedUnder != partition.Configuration.Version;
-            if (!schedule.TryBegin(host.FindOpen(partition.Range.Id), isAwaited, options, Time))
+            var leadsRounds = tombstones.LeadsRounds(partition);
+            if (!schedule.TryBegin(host.FindOpen(partition.Range.Id), isAwaited, leadsRounds, options, Time))
                 continue;
             Interlocked.Increment(ref RunningLike(partition));
             _ = nodes.Scheduler.RunAsync(() => RepairAsync(partition, schedule, stopping));

@@ -10,7 +10,8 @@ namespace GrainDb.Engine.Partitions;
 /// <summary>
 /// While the disk is full, has this node's eventual replicas drop their expired values and shorten their logs. It wakes
 /// idle ones for that. All of them begin with what they have in memory: that lets their logs go, which makes room for
-/// the tombstones of the values in runs.
+/// the tombstones of the values in runs. The usual wakes would not do here: they come one at a time, and only while
+/// all nodes of a partition are up, whereas writes wait for this space.
 /// </summary>
 internal sealed class ExpiredValues(
     EventualHost host,

@@ -55,8 +55,15 @@ internal sealed class RepairSchedule
     /// <summary>Whether a comparison is due; then the caller begins it.</summary>
     /// <param name="open">The replica where it is in memory: an idle one has nothing new.</param>
     /// <param name="isAwaited">Whether a move waits for it. The pause after a failed comparison still holds.</param>
+    /// <param name="leadsRounds">Whether this replica leads the rounds that forget dead keys.</param>
     /// <param name="options">How often.</param>
-    public bool TryBegin(EventualReplica? open, bool isAwaited, EventualOptions options, TimeProvider time)
+    public bool TryBegin(
+        EventualReplica? open,
+        bool isAwaited,
+        bool leadsRounds,
+        EventualOptions options,
+        TimeProvider time
+    )
     {
         lock (_gate)
         {
@@ -67,7 +74,7 @@ internal sealed class RepairSchedule
                     !followsMiss
                     && (
                         time.GetTimestamp() < _notBefore
-                        || !(_isRequested || isAwaited || (open is not null && IsDue(open, options, time)))
+                        || !(_isRequested || isAwaited || (open is not null && IsDue(open, leadsRounds, options, time)))
                     )
                 )
             )
@@ -133,13 +140,16 @@ internal sealed class RepairSchedule
         }
     }
 
-    private bool IsDue(EventualReplica open, EventualOptions options, TimeProvider time)
+    private bool IsDue(EventualReplica open, bool leadsRounds, EventualOptions options, TimeProvider time)
     {
         if (open.Standing is { NeedsRepair: true } or { IsJoined: false })
             return true;
         if (_compared is { } last && time.GetElapsedTime(last) < options.CompareInterval)
             return false;
+
+        // A round follows a comparison. If all replicas compared for that, each would open the others again, and none
+        // would ever stay out of memory.
         var figures = open.GetFigures();
-        return figures.LastLsn != _agreed || figures.Mortal > 0;
+        return figures.LastLsn != _agreed || (leadsRounds && figures.Mortal > 0);
     }
 }

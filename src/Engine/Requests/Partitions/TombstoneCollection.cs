@@ -19,6 +19,8 @@ internal sealed class TombstoneCollection(
     ILogger logger
 )
 {
+    public bool LeadsRounds(EventualPartition partition) => partition.Range.Replicas[0].Node == nodes.Self;
+
     /// <summary>Call it after a complete comparison, while all nodes of the partition are up.</summary>
     public async Task CollectIfDueAsync(
         EventualPartition partition,
@@ -28,7 +30,7 @@ internal sealed class TombstoneCollection(
     {
         var notAfter = clock.Now().Add(-options.TombstoneAge);
         if (
-            partition.Range.Replicas[0].Node != nodes.Self
+            !LeadsRounds(partition)
             || AwaitsHandOver(partition)
             || host.FindOpen(partition.Range.Id) is not { } replica
             || !schedule.MayRound(options, time)
