@@ -1,8 +1,11 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Adversaries;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Core;
@@ -77,14 +80,52 @@ public sealed class RecoveryTests
         var successor = keys.Ranges[0];
 
         // Without an explanation, a deletion or a split would begin, and could not end.
-        var explanation = LostMajority.Explain(successor, LostMajority.FillingOf(cluster.Catalog, successor), _ =>
-            new(null, kept.Node.Replicas.All.Report().Replicas.ToDictionary(replica => replica.Range))
-        );
+        var report = new ReplicaReport
+        {
+            Range = successor.Id,
+            Replica = successor.Replicas[0].Id,
+            State = ReplicaState.Recovering,
+        };
+        var waits = $"until node {kept.Name} has filled it";
+        Assert.Contains(waits, ExplainNow(), StringComparison.Ordinal);
+        Assert.Contains(waits, Explain([report with { IsUnfilled = true }]), StringComparison.Ordinal);
+        Assert.Contains("has lost records", Explain([report]), StringComparison.Ordinal);
+        Assert.Contains("is broken", Explain([report with { State = ReplicaState.Broken }]), StringComparison.Ordinal);
+        Assert.True(cluster.Until(() => ExplainNow() is null, SimulatedCluster.EndsWithin));
 
-        Assert.Contains($"until node {kept.Name} has filled it", explanation, StringComparison.Ordinal);
-        Assert.True(cluster.Until(IsOrdinary, SimulatedCluster.EndsWithin));
+        string? ExplainNow() => Explain(kept.Node.Replicas.All.Report().Replicas);
 
-        bool IsOrdinary() => LostMajority.FillingOf(cluster.Catalog, successor) == RangeFilling.None;
+        string? Explain(ReplicaReport[] replicas) =>
+            LostMajority.Explain(successor, cluster.Catalog, _ => new(null, replicas.ToDictionary(each => each.Range)));
+    }
+
+    [Fact]
+    public void An_unfilled_voter_counts_only_while_its_split_may_fill_it()
+    {
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(3));
+        cluster.Create(new() { Name = ControlKeys.Keyspace });
+        var keys = new ControlKeys(cluster);
+        keys.Write(5);
+        Splitter.Split(cluster, keys.Ranges[0].Id, keys.NewKey('m'));
+        Assert.True(cluster.Until(() => cluster.Catalog.Splits.Any(), SimulatedCluster.EndsWithin));
+        var upper = cluster.Catalog.Splits.Single().New;
+
+        Assert.Null(Explain(isUnfilled: true));
+        Assert.Contains("has lost records", Explain(isUnfilled: false), StringComparison.Ordinal);
+        cluster.AwaitJobs();
+        Assert.Contains("has not been filled", Explain(isUnfilled: true), StringComparison.Ordinal);
+
+        string? Explain(bool isUnfilled) => LostMajority.Explain(upper, cluster.Catalog, node =>
+            {
+                var report = new ReplicaReport
+                {
+                    Range = upper.Id,
+                    Replica = upper.On(node)!.Id,
+                    State = ReplicaState.Recovering,
+                    IsUnfilled = isUnfilled,
+                };
+                return new(null, new Dictionary<RangeId, ReplicaReport> { [upper.Id] = report });
+            });
     }
 
     /// <summary>The second case has no time, so each preview ends after its first hundred ranges.</summary>
@@ -189,6 +230,49 @@ public sealed class RecoveryTests
         Assert.Empty(cluster.World.Failures);
 
         bool IsOpen(RangeDescriptor range) => cluster[holder].Replicas.FindOpen(range.Id) is not null;
+    }
+
+    [Fact]
+    public void A_range_whose_logs_are_all_damaged_goes_on_from_the_one_that_keeps_most()
+    {
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(3));
+        cluster.Create(new() { Name = ControlKeys.Keyspace });
+        var keys = new ControlKeys(cluster);
+        keys.Write(10);
+        cluster.Wait(TimeSpan.FromSeconds(1));
+        var range = keys.Ranges[0];
+        Array.ForEach(cluster.Machines, machine => machine.Checkpoint());
+        cluster.Wait(TimeSpan.FromSeconds(1));
+        keys.Write(5);
+        cluster.Wait(TimeSpan.FromSeconds(12)); // the journal's lap ends, so the logs have these writes
+        Array.ForEach(cluster.Machines, machine => machine.Kill());
+        var best = range.Replicas[1];
+        foreach (var replica in range.Replicas)
+        {
+            var machine = cluster.MachineOf(replica.Node);
+            var directory = Path.Combine(machine.RangesDirectory, $"{range.Id}");
+            var last = Path.Combine(directory, LogRecovery.SegmentNames(machine.Disk.ListFiles(directory))[^1]);
+            var end = machine.Disk.ReadAll(last).AsSpan().LastIndexOfAnyExcept((byte)0);
+            machine.Disk.FlipBit(last, offset: replica == best ? 20 : end, bit: 0); // the header, or the last record
+            machine.HadDamage = true;
+            machine.Damaged.Add(replica.Id);
+            machine.Start();
+        }
+
+        cluster.Wait(TimeSpan.FromSeconds(10));
+        Assert.Null(cluster.Leading(range.Id));
+        RecoveryPreview preview = null!;
+        cluster.Insist("a recovery", async node =>
+        {
+            var request = new RecoveryRequest([], ControlKeys.Keyspace);
+            preview = await node.Node.Repairs.Recovery.PreviewAsync(request, CancellationToken.None);
+            await node.Node.Repairs.Recovery.RecoverAsync(request, preview.Plan, CancellationToken.None);
+        });
+
+        Assert.Empty(cluster.World.Failures);
+        Assert.Equal(best, Assert.Single(preview.Ranges).Source?.Replica);
+        Assert.Equal(15, keys.Acknowledged.Count);
+        Assert.Empty(keys.FindMissing());
     }
 
     [Fact]

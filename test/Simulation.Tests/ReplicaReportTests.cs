@@ -1,4 +1,3 @@
-using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
@@ -29,14 +28,14 @@ public sealed class ReplicaReportTests
             Replicas = [.. range.Nodes.Select(name => new ReplicaDescriptor(name, cluster.NewId()))],
         };
         cluster.Wait(TimeSpan.FromSeconds(1)); // a node is asked at most once a second
-        Assert.Null(Explain(moved, RangeFilling.Split));
-        Assert.Contains("has 0 of its 3 voters", Explain(moved, RangeFilling.Split), StringComparison.Ordinal);
-        Assert.Null(Explain(moved)); // and a report from during a split says nothing of the time after it
+        Assert.Null(Explain(moved));
+        Assert.Contains("has 0 of its 3 voters", Explain(moved), StringComparison.Ordinal);
 
-        string? Explain(RangeDescriptor row, RangeFilling filling = RangeFilling.None)
+        string? Explain(RangeDescriptor row)
         {
             string? loss = null;
-            cluster.Begin(node, _ => Task.FromResult(loss = node.Node.Control.Finder.FindMissingVoters(row, filling)));
+            var finder = node.Node.Control.Finder;
+            cluster.Begin(node, _ => Task.FromResult(loss = finder.FindMissingVoters(row, cluster.Catalog)));
             cluster.Wait(TimeSpan.FromMilliseconds(200));
             return loss;
         }

@@ -86,6 +86,13 @@ public sealed record ReplicaReport
     public bool IsUnopened { get; init; }
 
     /// <summary>
+    /// Whether it belongs to a new range and still waits for its first state. It has no vote, but has lost nothing.
+    /// False while its files are closed, and from nodes of 0.7.0.
+    /// </summary>
+    [Id(22)]
+    public bool IsUnfilled { get; init; }
+
+    /// <summary>
     /// From the leader: the replicas that answer and keep up. Null from all others.
     /// </summary>
     [Id(30)]

@@ -20,7 +20,7 @@ public sealed class LostMajorityTests
     [Fact]
     public void The_explanation_names_each_lost_voter()
     {
-        var explanation = LostMajority.Explain(Range, RangeFilling.None, node => node switch
+        var explanation = LostMajority.Explain(Range, snapshot: null, node => node switch
             {
                 "a" => Has(node, ReplicaState.Idle),
                 "b" => Has("x", ReplicaState.Member),
@@ -36,47 +36,20 @@ public sealed class LostMajorityTests
     }
 
     [Theory]
-    [InlineData(ReplicaState.Broken, false, true)]
-    [InlineData(ReplicaState.Recovering, false, true)]
-    [InlineData(ReplicaState.Recovering, true, false)]
-    [InlineData(ReplicaState.ReadOnly, false, false)]
-    [InlineData(ReplicaState.Idle, false, false)]
-    public void Beside_a_node_that_is_down_the_state_of_a_second_voter_decides(
-        ReplicaState state,
-        bool isNew,
-        bool isLost
-    )
+    [InlineData(ReplicaState.Broken, true)]
+    [InlineData(ReplicaState.Recovering, true)]
+    [InlineData(ReplicaState.ReadOnly, false)]
+    [InlineData(ReplicaState.Idle, false)]
+    public void Beside_a_node_that_is_down_the_state_of_a_second_voter_decides(ReplicaState state, bool isLost)
     {
-        var explanation = LostMajority.Explain(Range, isNew ? RangeFilling.Split : RangeFilling.None, node =>
-            node switch
+        var explanation = LostMajority.Explain(Range, snapshot: null, node => node switch
             {
                 "a" => new NodeFacts(null, null),
                 "b" => Has(node, state),
                 _ => NodeFacts.Down,
-            }
-        );
+            });
 
         Assert.Equal(isLost, explanation is not null);
-    }
-
-    [Theory]
-    [InlineData(null, "has no voter until node a has filled it")]
-    [InlineData(ReplicaState.Recovering, "has no voter until node a has filled it")]
-    [InlineData(ReplicaState.Broken, "the replica on node a is broken")]
-    public void A_successor_lacks_its_majority_but_is_not_called_lost(ReplicaState? state, string expected)
-    {
-        var facts = state is { } known ? Has("a", known) : new(null, new Dictionary<RangeId, ReplicaReport>());
-
-        var explanation = LostMajority.Explain(
-            Range with
-            {
-                Replicas = FakeRanges.On("a"),
-            },
-            RangeFilling.Succession,
-            _ => facts
-        );
-
-        Assert.Contains(expected, explanation, StringComparison.Ordinal);
     }
 
     [LongFact]

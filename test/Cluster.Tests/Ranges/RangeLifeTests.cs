@@ -82,7 +82,7 @@ public sealed class RangeLifeTests
     }
 
     [LongFact]
-    public async Task A_log_damaged_in_its_middle_breaks_its_range_alone()
+    public async Task A_log_damaged_in_its_middle_stops_its_range_alone()
     {
         using var directory = new TestDirectory();
         RangeId damaged;
@@ -112,14 +112,13 @@ public sealed class RangeLifeTests
         await using (var cluster = await GrainDbCluster.StartAsync(directory, [1], new StorageOptions()))
         {
             var refused = (await cluster.PutAsync(0, "default", "k", "v")).Failure!;
-            Assert.Equal((ErrorCode.Corruption, Outcome.NotApplied), (refused.Code, refused.Outcome));
-            Assert.Contains(Path.GetFileName(log), refused.Detail, StringComparison.Ordinal);
-            Assert.Contains("offset", refused.Detail, StringComparison.Ordinal);
+            Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refused.Code, refused.Outcome));
+            Assert.True(cluster.HasLogged(0, id: 1066, Path.GetFileName(log), "offset"));
             var broken = Assert.Single(
                 await cluster.View(0).GetRangesAsync(null, unhealthyOnly: true, TestContext.Current.CancellationToken)
             );
             Assert.Equal(damaged, broken.Descriptor.Id);
-            Assert.Equal(ReplicaState.Broken, broken.Replicas.Single().State);
+            Assert.Equal(ReplicaState.Recovering, broken.Replicas.Single().State);
             Assert.Equal("fine", Encoding.UTF8.GetString((await cluster.GetAsync(0, "other", "k199")).Value.Span));
         }
     }

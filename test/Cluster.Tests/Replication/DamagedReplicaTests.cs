@@ -17,7 +17,7 @@ namespace GrainDb.Cluster.Tests.Replication;
 /// </summary>
 public sealed class DamagedReplicaTests : IAsyncLifetime
 {
-    private const int PutAside = 1005;
+    private const int LogDamaged = 1066;
 
     /// <summary>A leader without a quorum stays, however long a node takes to start again.</summary>
     private static readonly ReplicationOptions Patient = ReplicationOptions.Default with
@@ -69,7 +69,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
                     && report.Lsn >= range.Report(leader)!.Lsn
             )
         );
-        Assert.True(_cluster.HasLogged(damaged, PutAside, $"range {range.Id}"));
+        Assert.True(_cluster.HasLogged(damaged, LogDamaged, $"range {range.Id}"));
         await _cluster.UntilAsync(() => Task.FromResult(range.LeaderOn(leader) is not { HasLease: true }));
         Assert.Equal(ReplicaState.Recovering, range.Report(damaged)!.State);
 
@@ -108,7 +108,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         await writing;
         await _cluster.UntilAsync(() => Task.FromResult(range.IsSettled()));
 
-        Assert.All(followers, follower => Assert.False(_cluster.HasLogged(follower, PutAside, "range")));
+        Assert.All(followers, follower => Assert.False(_cluster.HasLogged(follower, LogDamaged, "range")));
         await range.AssertSameStateAsync(written!.Version, atLeast: 3);
     }
 

@@ -19,10 +19,10 @@ public sealed class SpoiledEndTests
         await using var run = await VolumeRun.StartAsync(1);
         var range = await CreateWithOlderKeysAsync(run);
         var last = await PutDoomedAsync(run, 300);
-        await UntilOnlyTheLogHasAsync(run, range, last);
+        await run.UntilOnlyTheLogHasAsync(range, last);
         await run.KillAsync();
 
-        await FlipBitAsync(LastSegmentOf(run, range), last);
+        await FlipBitAsync(run.LastSegmentOf(range), last);
 
         await AssertReportedAsync(run, "the log was durable up to LSN", "[1066]");
         await RecoverRangesAsync(run);
@@ -37,7 +37,7 @@ public sealed class SpoiledEndTests
         await run.RequireAsync(HttpMethod.Put, "kv/a/doomed", $"\"large {new string('x', 100_000)}\"");
         await run.KillAsync();
 
-        await FlipBitAsync(LastSegmentOf(run, range), "large xxx");
+        await FlipBitAsync(run.LastSegmentOf(range), "large xxx");
 
         await AssertReportedAsync(run, "the log was durable up to LSN", "[1066]");
         await RecoverRangesAsync(run);
@@ -71,12 +71,12 @@ public sealed class SpoiledEndTests
         await CreateWithOlderKeysAsync(run);
         await run.RequireAsync(HttpMethod.Put, "keyspaces/doomed", """{"partitions":1,"replicationFactor":1}""");
         await run.KillAsync();
-        var segment = LastSegmentOf(run, "ranges/0");
+        var segment = run.LastSegmentOf("ranges/0");
         var bytes = await File.ReadAllBytesAsync(segment, Token);
         bytes[bytes.AsSpan().LastIndexOfAnyExcept((byte)0)] ^= 1;
         await File.WriteAllBytesAsync(segment, bytes, Token);
 
-        var preview = await RecoverAsync(run, "--data", node.DataRoot, "--node", node.Name);
+        var preview = await run.RecoverAsync("--data", node.DataRoot, "--node", node.Name);
         await run.StartAgainAsync();
 
         Assert.Contains("has lost its vote", preview, StringComparison.Ordinal);
@@ -89,7 +89,7 @@ public sealed class SpoiledEndTests
     private static async Task<string> CreateWithOlderKeysAsync(VolumeRun run)
     {
         var range = await run.CreateAsync("a");
-        await UntilOnlyTheLogHasAsync(run, range, VolumeRun.ValueOf((await run.PutAsync("a", 20))[^1]));
+        await run.UntilOnlyTheLogHasAsync(range, VolumeRun.ValueOf((await run.PutAsync("a", 20))[^1]));
         return range;
     }
 
@@ -103,28 +103,11 @@ public sealed class SpoiledEndTests
         return "the last value";
     }
 
-    private static async Task UntilOnlyTheLogHasAsync(VolumeRun run, string range, string value)
-    {
-        await VolumeRun.UntilAsync(async () =>
-            (await File.ReadAllTextAsync(LastSegmentOf(run, range), Token)).Contains(value, StringComparison.Ordinal)
-                ? null
-                : $"the log lacks {value}"
-        );
-        await VolumeRun.UntilAsync(async () =>
-            (await RunAsync(run, "wal", "inspect", run.Nodes[0].DataDirectory)).Output.Contains(
-                $"tail of range {Path.GetFileName(range)} ",
-                StringComparison.Ordinal
-            )
-                ? "the journal still has the tail"
-                : null
-        );
-    }
-
     /// <summary>Nobody reads from the range before <c>status</c> has found it.</summary>
     private static async Task AssertReportedAsync(VolumeRun run, string problem, string logId)
     {
         var node = run.Nodes[0];
-        var (code, report) = await RunAsync(run, "wal", "verify", node.DataDirectory);
+        var (code, report) = await run.CommandAsync("wal", "verify", node.DataDirectory);
         Assert.Contains(problem, report, StringComparison.Ordinal);
         Assert.DoesNotContain("torn tail", report, StringComparison.Ordinal);
         Assert.Equal(1, code);
@@ -134,7 +117,7 @@ public sealed class SpoiledEndTests
             Task.FromResult(node.Log.Contains(logId, StringComparison.Ordinal) ? null : $"no log {logId}")
         );
         await VolumeRun.UntilAsync(async () =>
-            (await RunAsync(run, "status", "--endpoint", node.Url)).Output is var status
+            (await run.CommandAsync("status", "--endpoint", node.Url)).Output is var status
             && status.StartsWith("unavailable", StringComparison.Ordinal)
                 ? null
                 : status
@@ -150,29 +133,9 @@ public sealed class SpoiledEndTests
     /// <summary>The older keys are there afterwards, also after another kill.</summary>
     private static async Task RecoverRangesAsync(VolumeRun run)
     {
-        await RecoverAsync(run, "--endpoint", run.Nodes[0].Url);
+        await run.RecoverAsync("--endpoint", run.Nodes[0].Url);
         await run.FinishAsync(await run.ServingReplicasAsync());
     }
-
-    /// <returns>The preview.</returns>
-    private static async Task<string> RecoverAsync(VolumeRun run, params string[] where)
-    {
-        var preview = (await RunAsync(run, ["recover", .. where])).Output;
-        Assert.True(preview.Contains("--confirm ", StringComparison.Ordinal), preview);
-        var plan = preview.Split("--confirm ")[1].Split('\n')[0].Trim();
-        var (code, output) = await RunAsync(run, ["recover", .. where, "--confirm", plan]);
-        Assert.True(code == 0, output);
-        return preview;
-    }
-
-    private static async Task<(int Code, string Output)> RunAsync(VolumeRun run, params string[] arguments)
-    {
-        await using var command = GrainDbProcess.Start(run.Nodes[0].DataRoot, arguments);
-        return (await command.ExitAsync(Token), command.Output + command.Errors);
-    }
-
-    private static string LastSegmentOf(VolumeRun run, string range) =>
-        Directory.GetFiles(Path.Combine(run.Nodes[0].DataDirectory, range), "wal-*.log").Max(StringComparer.Ordinal)!;
 
     /// <summary>The offset of the frame with the highest lap, and the last one of those.</summary>
     private static int LastFrameOf(byte[] journal) =>

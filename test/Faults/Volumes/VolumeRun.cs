@@ -87,7 +87,50 @@ internal sealed class VolumeRun(FaultCluster cluster) : IAsyncDisposable
             $$"""{"family":"{{family}}","partitions":1,"replicationFactor":{{Nodes.Count}}}"""
         );
         _keyspaces.Add(keyspace);
-        return $"ranges/{(await RangeOfAsync(keyspace))["id"]}";
+        return await DirectoryOfAsync(keyspace);
+    }
+
+    /// <summary>The directory of a keyspace's range in that of a node. A recovery changes it.</summary>
+    public async Task<string> DirectoryOfAsync(string keyspace) => $"ranges/{(await RangeOfAsync(keyspace))["id"]}";
+
+    /// <summary>The last segment in such a directory of the first node.</summary>
+    public string LastSegmentOf(string range) =>
+        Directory.GetFiles(Path.Combine(Nodes[0].DataDirectory, range), "wal-*.log").Max(StringComparer.Ordinal)!;
+
+    /// <summary>Waits until the first node has moved a value from its journal to the range's log.</summary>
+    public async Task UntilOnlyTheLogHasAsync(string range, string value)
+    {
+        await UntilAsync(async () =>
+            (await File.ReadAllTextAsync(LastSegmentOf(range), Token)).Contains(value, StringComparison.Ordinal)
+                ? null
+                : $"the log lacks {value}"
+        );
+        await UntilAsync(async () =>
+            (await CommandAsync("wal", "inspect", Nodes[0].DataDirectory)).Output.Contains(
+                $"tail of range {Path.GetFileName(range)} ",
+                StringComparison.Ordinal
+            )
+                ? "the journal still has the tail"
+                : null
+        );
+    }
+
+    /// <summary>Runs <c>graindb recover</c>, and confirms its plan.</summary>
+    /// <returns>The preview.</returns>
+    public async Task<string> RecoverAsync(params string[] where)
+    {
+        var preview = (await CommandAsync(["recover", .. where])).Output;
+        Assert.True(preview.Contains("--confirm ", StringComparison.Ordinal), preview);
+        var plan = preview.Split("--confirm ")[1].Split('\n')[0].Trim();
+        var (code, output) = await CommandAsync(["recover", .. where, "--confirm", plan]);
+        Assert.True(code == 0, output);
+        return preview;
+    }
+
+    public async Task<(int Code, string Output)> CommandAsync(params string[] arguments)
+    {
+        await using var command = GrainDbProcess.Start(Nodes[0].DataRoot, arguments);
+        return (await command.ExitAsync(Token), command.Output + command.Errors);
     }
 
     /// <summary>Writes new keys until so many are acknowledged, and returns those.</summary>

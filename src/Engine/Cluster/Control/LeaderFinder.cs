@@ -22,8 +22,8 @@ internal sealed class LeaderFinder
     private readonly Dictionary<RangeId, Running> _searches = [];
 
     // When this node first asked about each range as it is now. An earlier report may be from before its replicas were
-    // created or filled.
-    private readonly Dictionary<RangeId, (ReplicaDescriptor[] Voters, RangeFilling Filling, TimeSpan At)> _asked = [];
+    // created.
+    private readonly Dictionary<RangeId, (ReplicaDescriptor[] Voters, TimeSpan At)> _asked = [];
     private readonly LeaderLocator _locator;
     private readonly INodes _nodes;
     private readonly ILeaderHost _host;
@@ -112,19 +112,19 @@ internal sealed class LeaderFinder
     /// Which voters a range lacks for a majority; null if none is known to. It waits for no report, but asks for new
     /// ones. So the first call for a range can name only nodes that are down or silent, and a later one may know more.
     /// </summary>
-    public string? FindMissingVoters(RangeDescriptor range, RangeFilling filling)
+    public string? FindMissingVoters(RangeDescriptor range, CatalogSnapshot? snapshot)
     {
         var since = Now - LifetimeOfFacts;
         lock (_gate)
         {
             var first = _asked.GetValueOrDefault(range.Id);
-            if (first.Voters?.SequenceEqual(range.Replicas) != true || first.Filling != filling)
-                first = _asked[range.Id] = (range.Replicas, filling, Now);
+            if (first.Voters?.SequenceEqual(range.Replicas) != true)
+                first = _asked[range.Id] = (range.Replicas, Now);
             if (first.At > since)
                 since = first.At;
         }
 
-        return LostMajority.Explain(range, filling, node => FactsOf(node, since));
+        return LostMajority.Explain(range, snapshot, node => FactsOf(node, since));
     }
 
     /// <inheritdoc cref="LeaderLocator.ForgetAll"/>

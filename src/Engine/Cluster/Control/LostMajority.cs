@@ -21,41 +21,22 @@ internal readonly record struct NodeFacts(string? Absence, IReadOnlyDictionary<R
     public static NodeFacts Silent => new("does not answer", null);
 }
 
-/// <summary>What may still be filling the replicas of a new range. Until then they have no vote.</summary>
-internal enum RangeFilling
-{
-    None,
-    Split,
-
-    /// <summary>A recovery or a forced failover, whose successor begins with one voter.</summary>
-    Succession,
-}
-
 /// <summary>
 /// Tells an operator which voters a strong range lacks for a majority, and what helps. Pure. The range's row and the
 /// reports may be outdated, so no safety rule may depend on it.
 /// </summary>
 internal static class LostMajority
 {
-    /// <remarks>The row of a succession stays for good, but a successor that does not move has been filled.</remarks>
-    public static RangeFilling FillingOf(CatalogSnapshot snapshot, RangeDescriptor range) =>
-        snapshot.FindSplitInto(range.Id) is not null ? RangeFilling.Split
-        : range.Replicas is [var only]
-        && snapshot.FindMove(range.Id) is { IsReached: false }
-        && snapshot.Successions.Any(row => row.First == only.Id)
-            ? RangeFilling.Succession
-        : RangeFilling.None;
-
     /// <summary>Null if a majority may be there.</summary>
-    /// <param name="filling">What may still be filling its replicas.</param>
+    /// <param name="snapshot">The catalog, which knows whether the range is new; null if there is none.</param>
     /// <param name="factsOf">What is known of each node.</param>
-    public static string? Explain(RangeDescriptor range, RangeFilling filling, Func<string, NodeFacts> factsOf)
+    public static string? Explain(RangeDescriptor range, CatalogSnapshot? snapshot, Func<string, NodeFacts> factsOf)
     {
         var lost = range.Replicas.Select(Problem).OfType<string>().ToList();
         var left = range.Replicas.Length - lost.Count;
         if (lost.Count == 0 || left * 2 > range.Replicas.Length)
             return null;
-        if (filling == RangeFilling.Succession && LooksUnfilled(range.Replicas[0]))
+        if (snapshot is not null && AwaitsFirstVoter(snapshot, range, factsOf(range.Replicas[0].Node)))
             return $"range {range.Id} of keyspace '{range.Keyspace}' comes from a recovery or a forced failover, "
                 + $"and has no voter until node {range.Replicas[0].Node} has filled it. "
                 + "If that does not end, see that node's log, and start it with the data directory that it had. "
@@ -65,19 +46,16 @@ internal static class LostMajority
             : left > 0 ? "`graindb recover` goes on from what is left, which consistency=eventual reads"
             : Array.Exists(range.Replicas, HasOlderRecords)
                 ? "`graindb recover` goes on from what these replicas have, and its preview says how much that is. "
-                    + "After damage to the journal or to the end of a log, the range keeps all but its last writes"
+                    + "After damage to the journal or a log, the range keeps its checkpoint and what is sound after it"
             : "`graindb recover` lets the range begin empty; or restore a backup under another name";
         return $"range {range.Id} of keyspace '{range.Keyspace}' has {left} of its {range.Replicas.Length} voters, "
             + $"and needs {(range.Replicas.Length / 2) + 1}: {string.Join(", ", lost)}. "
             + $"Start those nodes with the data directories that have these replicas. "
             + $"If that is impossible, {otherwise}";
 
-        bool LooksUnfilled(ReplicaDescriptor voter) =>
-            factsOf(voter.Node).Replicas is { } replicas
-            && replicas.GetValueOrDefault(range.Id) is null or { State: ReplicaState.Recovering };
-
         bool HasOlderRecords(ReplicaDescriptor voter) =>
-            factsOf(voter.Node).Replicas?.GetValueOrDefault(range.Id) is { State: ReplicaState.Recovering } report
+            factsOf(voter.Node).Replicas?.GetValueOrDefault(range.Id)
+                is { State: ReplicaState.Recovering, IsUnfilled: false } report
             && report.Replica == voter.Id;
 
         string? Problem(ReplicaDescriptor voter)
@@ -92,10 +70,18 @@ internal static class LostMajority
             return report.State switch
             {
                 ReplicaState.Broken => $"the replica on node {voter.Node} is broken",
-                ReplicaState.Recovering when filling != RangeFilling.Split =>
-                    $"the replica on node {voter.Node} has lost records",
+                ReplicaState.Recovering when !report.IsUnfilled => $"the replica on node {voter.Node} has lost records",
+                ReplicaState.Recovering when snapshot?.FindSplitInto(range.Id) is null =>
+                    $"the replica on node {voter.Node} has not been filled",
                 _ => null,
             };
         }
     }
+
+    /// <summary>Whether the range is a successor whose only voter is unfilled, or has yet to be created.</summary>
+    private static bool AwaitsFirstVoter(CatalogSnapshot snapshot, RangeDescriptor range, NodeFacts node) =>
+        range.Replicas is [var only]
+        && node.Replicas is { } replicas
+        && (replicas.GetValueOrDefault(range.Id)?.IsUnfilled ?? snapshot.FindMove(range.Id) is { IsReached: false })
+        && snapshot.Successions.Any(row => row.First == only.Id);
 }

@@ -39,6 +39,9 @@ internal interface IReplicaStore
 
     Task UnloadAsync(RangeId range, CancellationToken cancellationToken);
 
+    /// <summary>Lets the files that damage has put aside outlive their replica.</summary>
+    void KeepAside(RangeId range);
+
     /// <summary>Deletes all that the node has of a range which no longer exists.</summary>
     Task ForgetAsync(RangeId range);
 

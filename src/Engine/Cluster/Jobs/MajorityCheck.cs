@@ -86,8 +86,7 @@ internal sealed class MajorityCheck(
         return doubtful is [var first, ..] ? (first, LossOf(first)!) : null;
 
         string? LossOf(RangeDescriptor range) =>
-            LostMajority.Explain(range, LostMajority.FillingOf(snapshot, range), FactsOf)
-            ?? room?.Explain(range, FactsOf);
+            LostMajority.Explain(range, snapshot, FactsOf) ?? room?.Explain(range, FactsOf);
 
         NodeFacts FactsOf(string node) => facts.GetValueOrDefault(node, NodeFacts.Silent);
     }

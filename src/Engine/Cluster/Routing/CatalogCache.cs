@@ -99,7 +99,7 @@ internal sealed class CatalogCache : ICatalog
 
     public string? MissingVoters =>
         MetaRange is var range && CatalogRange.IsFormed(range)
-            ? _routes.Finder.FindMissingVoters(range, RangeFilling.None)
+            ? _routes.Finder.FindMissingVoters(range, snapshot: null)
             : null;
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);

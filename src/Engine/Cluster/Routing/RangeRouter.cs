@@ -222,7 +222,7 @@ internal sealed partial class RangeRouter(
         && needs
             ?.Invoke(snapshot)
             .OfType<RangeDescriptor>()
-            .Select(range => routes.Finder.FindMissingVoters(range, LostMajority.FillingOf(snapshot, range)))
+            .Select(range => routes.Finder.FindMissingVoters(range, snapshot))
             .FirstOrDefault(found => found is not null)
             is { } loss
             ? failure with

@@ -102,6 +102,23 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
         return kept;
     }
 
+    public async Task FinishRemovalAsync(RangeId range, Guid replica)
+    {
+        if (FindSlot(range) is { Lock.IsTaken: true })
+            return;
+
+        // On another thread, because the disk may hang.
+        await scheduler.RunAsync(() => RemoveAsync(range, TryDelete)).Unwrap();
+
+        bool TryDelete()
+        {
+            if (_isStopping || Storage.FindReplica(range)?.Id != replica || !Storage.IsRetired(range, replica))
+                return false;
+            Storage.DeleteReplica(range, replica);
+            return true;
+        }
+    }
+
     /// <summary>Removes a replica of an eventual partition, but keeps its files.</summary>
     public Task SetAsideAsync(RangeId range, Guid replica) =>
         RemoveAsync(range, () => Storage.TrySetAside(range, replica));

@@ -30,6 +30,10 @@ internal interface IFamilyHost
     /// <returns>Why it is still there; null when it is not.</returns>
     Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch);
 
+    /// <summary>Deletes the files of a retired replica, unless somebody is working on it.</summary>
+    /// <exception cref="IOException">A file still cannot be deleted.</exception>
+    Task FinishRemovalAsync(RangeId range, Guid replica);
+
     /// <summary>The range is gone for good: deletes everything of it.</summary>
     Task ForgetRangeAsync(RangeId range);
 

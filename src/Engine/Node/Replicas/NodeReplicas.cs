@@ -21,14 +21,7 @@ internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, Even
     public NodeReport Report() =>
         new(
             storage.Identity.Incarnation.ToString(),
-            [
-                .. storage.Replicas.Select(replica =>
-                    HostOf(replica.Value).Report(new RangeId(replica.Key), replica.Value.Id) with
-                    {
-                        IsUnopened = !replica.Value.IsOpened,
-                    }
-                ),
-            ]
+            [.. storage.Replicas.Select(replica => Report(new RangeId(replica.Key), replica.Value))]
         );
 
     /// <summary>
@@ -42,7 +35,8 @@ internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, Even
     }
 
     /// <summary>
-    /// Tries to open the replicas that wait for their disk. Idle ones would otherwise stay broken after its return.
+    /// Tries to open the replicas that wait for their disk, and to delete the retired ones whose deletion has failed.
+    /// Idle ones would otherwise stay broken after the disk's return.
     /// </summary>
     public void ReopenFailed()
     {
@@ -50,7 +44,9 @@ internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, Even
         {
             // Nothing waits for an attempt, because one range's disk may hang.
             var (range, host) = (new RangeId(id), HostOf(entry));
-            if (host.AwaitsDisk(range, entry))
+            if (storage.IsRetired(range, entry.Id))
+                host.FinishRemovalAsync(range, entry.Id).Abandon();
+            else if (host.AwaitsDisk(range, entry))
                 host.OpenAsync(range, entry.Id).Abandon();
         }
     }
@@ -60,6 +56,12 @@ internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, Even
     {
         voting.CloseAll(reason);
         eventual.CloseAll(reason);
+    }
+
+    private ReplicaReport Report(RangeId range, ReplicaManifest.Entry entry)
+    {
+        var report = HostOf(entry).Report(range, entry.Id);
+        return entry.IsOpened ? report : report with { IsUnopened = true, IsUnfilled = entry.IsUnfilled };
     }
 
     private ReplicaSize[] Measure()

@@ -117,6 +117,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
                 _ when isPaused => ReplicaState.ReadOnly,
                 _ => ReplicaState.Member,
             },
+            IsUnfilled = acceptor.IsUnfilled,
             Role = leader is null ? ReplicaRole.Follower : ReplicaRole.Leader,
             Epoch = epoch ?? replica.Promise.PromisedEpoch,
             Lsn = figures.LastLsn,

@@ -46,5 +46,7 @@ internal sealed class ReplicaStore(NodeStorage storage, ReplicaHost host, Incomi
     public Task UnloadAsync(RangeId range, CancellationToken cancellationToken) =>
         host.UnloadAsync(range, cancellationToken);
 
+    public void KeepAside(RangeId range) => storage.KeepAside(range);
+
     public Task ForgetAsync(RangeId range) => host.ForgetRangeAsync(range);
 }

@@ -28,7 +28,7 @@ internal static partial class NodeStorageLog
         1005,
         LogLevel.Warning,
         "range {Range}: put the damaged log aside; the other replicas will restore it. Check the disk; see "
-            + "docs/operations/disks.md#a-slow-broken-or-lost-disk"
+            + "docs/operations/disks.md#a-log-is-damaged"
     )]
     public static partial void Rebuilding(ILogger logger, RangeId range);
 
@@ -42,8 +42,8 @@ internal static partial class NodeStorageLog
     [LoggerMessage(
         1063,
         LogLevel.Warning,
-        "range {Range}: its retired replica cannot be deleted now: {Reason} (check the disk; the next start "
-            + "tries again)"
+        "range {Range}: its retired replica cannot be deleted now: {Reason} (check the disk; the node keeps "
+            + "trying)"
     )]
     public static partial void NotRemoved(ILogger logger, RangeId range, string reason);
 
@@ -82,11 +82,19 @@ internal static partial class NodeStorageLog
     [LoggerMessage(
         1066,
         LogLevel.Error,
-        "range {Range}: {Damage}. The replica keeps the rest, and other replicas restore it; for a strong range "
-            + "that has none, run `graindb recover`. Check the disk, and see "
-            + "docs/operations/disks.md#the-end-of-a-log-is-damaged"
+        "range {Range}: {Damage}. The replica keeps what is sound, and other replicas restore the rest; for a "
+            + "strong range that has none, run `graindb recover`. Check the disk, and see "
+            + "docs/operations/disks.md#a-log-is-damaged"
     )]
-    public static partial void LogShort(ILogger logger, RangeId range, string damage);
+    public static partial void LogDamaged(ILogger logger, RangeId range, string damage);
+
+    [LoggerMessage(
+        1068,
+        LogLevel.Warning,
+        "range {Range} has gone on without the damaged part of its log, which is kept in {Path} (delete those "
+            + "files when you do not need them)"
+    )]
+    public static partial void AsideKept(ILogger logger, RangeId range, string path);
 
     [LoggerMessage(
         1067,

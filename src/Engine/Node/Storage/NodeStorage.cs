@@ -294,13 +294,23 @@ internal sealed class NodeStorage
     /// <returns>Their new directory.</returns>
     public string KeepRuns(RangeId range)
     {
-        var (directory, aside) = (DirectoryOf(range), AsidePathOf(range, _newId()));
-        Files.CreateDirectory(aside);
-        foreach (var name in Files.ListFiles(directory).Where(name => WalFileNames.TryParseRun(name, out _)))
-            Files.Link(Path.Combine(directory, name), Path.Combine(aside, name));
-        Files.SyncDirectory(aside);
-        Files.SyncDirectory(_rangesDirectory);
+        var aside = AsidePathOf(range, _newId());
+        Keep(range, name => WalFileNames.TryParseRun(name, out _), aside);
         return aside;
+    }
+
+    /// <summary>
+    /// The same for the files that damage has put aside in a replica which will never get its vote back. No other
+    /// replica has their records. Idempotent.
+    /// </summary>
+    public void KeepAside(RangeId range)
+    {
+        var directory = DirectoryOf(range);
+        if (FindReplica(range) is not { } entry || !IsThere(directory) || !LogDiscard.HasAside(Files, directory))
+            return;
+        var aside = AsidePathOf(range, entry.Id);
+        Keep(range, WalFileNames.IsAside, aside);
+        NodeStorageLog.AsideKept(_logger, range, aside);
     }
 
     /// <summary>Deletes everything about a deleted range. Its replica must not be in use.</summary>
@@ -434,6 +444,19 @@ internal sealed class NodeStorage
     /// <summary>Whether a replica was deleted since the last call.</summary>
     public bool TakeDeletions() => Interlocked.Exchange(ref _hasDeleted, false);
 
+    private void Keep(RangeId range, Func<string, bool> isKept, string aside)
+    {
+        Files.CreateDirectory(aside);
+        foreach (var name in Files.ListFiles(DirectoryOf(range)).Where(isKept))
+        {
+            Files.Delete(Path.Combine(aside, name)); // an interrupted call may have left half a copy
+            Files.Link(Path.Combine(DirectoryOf(range), name), Path.Combine(aside, name));
+        }
+
+        Files.SyncDirectory(aside);
+        Files.SyncDirectory(_rangesDirectory);
+    }
+
     /// <summary>A file that cannot be deleted must not keep the other ranges from starting.</summary>
     private void FinishRemoval(RangeId range, Guid replica)
     {
@@ -503,11 +526,17 @@ internal sealed class NodeStorage
         {
             return OpenListed(range, isEventual, open, recoveryOf);
         }
-        catch (ShortLogException loss) when (FindReplica(range) is { } entry)
+        catch (ShortLogException loss) when (isEventual && FindReplica(range) is { } entry)
         {
             Tails.AcceptLoss(range, entry.Id, loss);
-            return OpenListed(range, isEventual, open, recoveryOf);
         }
+        catch (WalCorruptionException damage) when (!isEventual && FindReplica(range) is { IsOpened: true } entry)
+        {
+            if (!Tails.TrySalvage(range, entry, DirectoryOf(range), damage))
+                throw;
+        }
+
+        return OpenListed(range, isEventual, open, recoveryOf);
     }
 
     private T OpenListed<T>(

@@ -8,9 +8,10 @@ namespace GrainDb.Engine.Storage;
 /// <see cref="Break"/>, <see cref="DiskFailed"/> and <see cref="RanOutOfMemory"/> may be called at any time.
 /// <para>
 /// A replica is opened again when it broke, with its log and its vote: docs/protocols/replication.md says why that is
-/// safe. If the files of a voter are then found damaged, and a leader asks, its log is put aside, and the leader fills
-/// the replica again. If its promise is lost too, another replica has to take its place. That also holds for an
-/// eventual replica whose files are damaged. One whose directory is missing counts as lost until that comes back.
+/// safe. The opening keeps what is sound of a voter's damaged log. If it can keep nothing, and a leader asks, the log
+/// is put aside, and the leader fills the replica again. If its promise is lost too, another replica has to take its
+/// place. That also holds for an eventual replica whose files are damaged. One whose directory is missing counts as
+/// lost until that comes back.
 /// </para>
 /// </summary>
 /// <param name="votes">Whether it votes.</param>

@@ -65,8 +65,8 @@ internal sealed class ReplicaOpener(
         );
 
     /// <summary>
-    /// Puts a damaged log aside, so that the other replicas can restore this one. Until then it does not vote. The old
-    /// files stay until a leader has returned its vote, which takes a quorum without this replica.
+    /// Puts a log aside of which the opening could keep nothing, so that the other replicas can restore this one. The
+    /// old files stay until a leader has returned its vote, which takes a quorum without this replica.
     /// </summary>
     /// <returns>
     /// False if the replica's promised epoch is lost too. Then it may never vote again under this id.

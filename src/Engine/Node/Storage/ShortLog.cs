@@ -3,7 +3,9 @@ using GrainDb.Engine.Wal;
 
 namespace GrainDb.Engine.Storage;
 
-/// <summary>Lets a log that has lost its last records open with the rest.</summary>
+/// <summary>
+/// Lets the log of an eventual replica or of the hints open with the rest, after it has lost its last records.
+/// </summary>
 internal static class ShortLog
 {
     /// <summary>The opening cuts the damaged bytes off, so a copy of them stays until an operator deletes it.</summary>

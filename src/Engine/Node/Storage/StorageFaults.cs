@@ -14,6 +14,8 @@ internal static class StorageFaults
         OverlookFailure = new(),
         // A process takes each directory with the node's identity for its own, also an older copy.
         TrustAnyCopy = new(),
+        // A replica goes on with what remains of its damaged log, and keeps its vote.
+        SalvageWithVote = new(),
         // The manifest gets its name before its bytes are durable.
         RenameBeforeSync = new();
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Ranges;
@@ -105,15 +106,40 @@ internal sealed class Tails(
         files.SyncDirectory(node);
     }
 
-    /// <summary>Notes that a replica has lost its last records, and lets its log open with the rest.</summary>
+    /// <summary>Notes that an eventual replica has lost its last records, and lets its log open.</summary>
     /// <exception cref="IOException">The call may be repeated.</exception>
     public void AcceptLoss(RangeId range, Guid replica, ShortLogException loss) =>
-        ShortLog.Accept(files, replica, loss, AsidePathOf(range, replica), () =>
+        ShortLog.Accept(files, replica, loss, AsidePathOf(range, replica), () => NoteLoss(range, loss));
+
+    /// <summary>
+    /// Takes the vote of a strong replica whose opening has found damage, and lets its log open with what remains. That
+    /// includes a parked tail which follows without a gap. The journal must have no tail of the replica.
+    /// </summary>
+    /// <returns>False if nothing remains, or the promise is lost too. Nothing was changed.</returns>
+    /// <exception cref="IOException">The call may be repeated.</exception>
+    /// <exception cref="UnknownFormatException">A newer program has written a file. Nothing was changed.</exception>
+    public bool TrySalvage(RangeId range, ReplicaManifest.Entry entry, string directory, WalCorruptionException damage)
+    {
+        if (damage is UnknownFormatException or { LacksAllFiles: true })
+            return false;
+
+        // The opening has read a parked tail before, and has given up one that is damaged.
+        using var tail = entry.HasParkedTail ? JournalTail.ReadParked(files, PathOf(range)).ToBatch() : new();
+        var remains = new LogRemains(files, directory, range, entry.Id, tail.Bytes);
+        if (!remains.IsUsable || !ReplicaFiles.HasSoundPromise(remains))
+            return false;
+        if (tail.Last > remains.LastLsn)
+            KeepCopy(range, entry.Id);
+        if (!StorageFaults.SalvageWithVote)
         {
-            lock (manifestLock)
-                manifest.Change([range], entry => entry with { HasForgotten = true });
-            NodeStorageLog.LogShort(logger, range, loss.Message);
-        });
+            // The note also keeps the parked tail from being written over the new segments.
+            NoteLoss(range, damage);
+            ReplicaFiles.GiveVoteUp(files, directory, range, entry.Id);
+        }
+
+        new LogSalvage(remains).Run();
+        return true;
+    }
 
     /// <summary>Deletes a tail that no replica needs.</summary>
     public void Delete(RangeId range)
@@ -157,6 +183,13 @@ internal sealed class Tails(
         {
             return false; // whoever needs the replica meets the error again, and reports it
         }
+    }
+
+    private void NoteLoss(RangeId range, WalCorruptionException damage)
+    {
+        lock (manifestLock)
+            manifest.Change([range], entry => entry with { HasForgotten = true });
+        NodeStorageLog.LogDamaged(logger, range, damage.Message);
     }
 
     /// <returns>Why the replica must do without its tail; null if its log has it now.</returns>

@@ -408,6 +408,7 @@ internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
         byte[] meta;
         long stateBytes;
         Timestamp erased;
+        Timestamp applied;
         var beginsRuns = HasOutgrownCheckpoints();
         lock (Gate)
         {
@@ -415,6 +416,7 @@ internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 return null;
             state = _state;
             (start, stateBytes) = (AppliedLsn, state.Store.PayloadBytes);
+            applied = AppliedTimestamp; // a recovery tells the parts of later commits by it
             if (HasRuns)
                 Log.NoteStateBytes(stateBytes);
             var endsErasure = EndsErasure;
@@ -433,8 +435,21 @@ internal sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 FlushForCheckpoint(state, start);
             if (WouldFreeFullDisk(start))
                 Log.AskToShrink();
-            RunCheckpoint.Write(Log, start, meta, state.Store.Stack, pace, writer =>
-                state.WriteBlocks(checkpoint, writer.WriteBlock, Options.CheckpointBlockBytes, Gate, cancellationToken)
+            RunCheckpoint.Write(
+                Log,
+                start,
+                meta,
+                state.Store.Stack,
+                pace,
+                writer =>
+                    state.WriteBlocks(
+                        checkpoint,
+                        writer.WriteBlock,
+                        Options.CheckpointBlockBytes,
+                        Gate,
+                        cancellationToken
+                    ),
+                applied
             );
         }
         finally

@@ -22,9 +22,10 @@ internal static class ReplicaFiles
     internal static readonly HardState Unfilled = NoPromise with { ReplicaState = UnfilledState };
 
     /// <summary>
-    /// Puts a damaged log and its checkpoints aside, so that the other replicas can restore this one under the same id.
-    /// The replica keeps its promise, but does not vote until a leader returns its vote. The renamed files stay until
-    /// then, because they may have the only copy of some data. Durable. After a crash the call must be repeated.
+    /// Puts a log aside of which no checkpoint can be read, so that the other replicas can restore this one under the
+    /// same id. The replica keeps its promise, but does not vote until a leader returns its vote. The renamed files
+    /// stay until then, because they may have the only copy of some data. Durable. After a crash the call must be
+    /// repeated.
     /// </summary>
     /// <returns>
     /// False if the promise is lost or damaged too, so that this replica id may never vote again. Nothing was changed.
@@ -35,19 +36,11 @@ internal static class ReplicaFiles
     {
         if (!files.DirectoryExists(options.Directory))
             return false;
-        try
-        {
-            var file = HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation);
-            if (file.Read() is not { } promise || IsPromiseLost(options, files, promise))
-                return false;
-            if (promise.ReplicaState != UnfilledState)
-                file.Write(promise with { ReplicaState = (byte)ReplicaState.Recovering });
-        }
-        catch (WalCorruptionException exception) when (exception is not UnknownFormatException)
-        {
+        if (!HasSoundPromise(new LogRemains(files, options.Directory, options.Range, options.Incarnation)))
             return false;
-        }
-
+        var file = HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation);
+        if (file.Read() is { ReplicaState: not UnfilledState } promise)
+            file.Write(promise with { ReplicaState = (byte)ReplicaState.Recovering });
         WriteAheadLog.DiscardDamaged(files, options.Directory, options.Range, options.Incarnation);
         return true;
     }
@@ -74,23 +67,26 @@ internal static class ReplicaFiles
             );
     }
 
-    /// <summary>Whether the log is readable and has a higher epoch than the promise.</summary>
-    private static bool IsPromiseLost(RangeReplicaOptions options, IWalFileSystem files, HardState promise)
+    /// <summary>
+    /// Whether a replica with a damaged log still has its last promise. If not, its files must stay as they are: the
+    /// records that prove the loss might go with the damaged ones.
+    /// </summary>
+    /// <exception cref="UnknownFormatException">A newer program has written the promise.</exception>
+    /// <exception cref="InvalidDataException">The same.</exception>
+    internal static bool HasSoundPromise(LogRemains remains)
     {
+        var (files, owner) = (remains.Files, remains.Start);
         try
         {
-            using var log = WriteAheadLog.Open(
-                options.Wal,
-                files,
-                options.Directory,
-                options.Range,
-                options.Incarnation
-            );
-            return LostPromiseReason(options, log, promise) is not null;
+            var file = HardStateFile.Open(files.FileSystem, files.Directory, owner.Range, owner.Incarnation);
+            if (file.Read() is not { } promise)
+                return false;
+            RequireKnownState(promise);
+            return remains.HighestEpoch <= promise.PromisedEpoch;
         }
         catch (WalCorruptionException exception) when (exception is not UnknownFormatException)
         {
-            return false; // an unreadable log proves nothing
+            return false;
         }
     }
 

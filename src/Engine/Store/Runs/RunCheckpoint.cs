@@ -1,4 +1,5 @@
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Runs;
@@ -13,16 +14,18 @@ internal static class RunCheckpoint
     /// <param name="stack">Its runs, which were flushed at that record and not since; null if it has none.</param>
     /// <param name="pace">Limits the rate.</param>
     /// <param name="writeRest">Writes the owner's blocks.</param>
+    /// <param name="upTo">The largest timestamp up to that record; zero if it is unknown.</param>
     public static void Write(
         WriteAheadLog log,
         Lsn lsn,
         byte[] meta,
         LayerStack? stack,
         CheckpointPace? pace,
-        Action<CheckpointWriter> writeRest
+        Action<CheckpointWriter> writeRest,
+        Timestamp upTo = default
     )
     {
-        using var writer = log.BeginCheckpoint(lsn, meta, pace, hasRuns: stack is not null);
+        using var writer = log.BeginCheckpoint(lsn, meta, pace, hasRuns: stack is not null, upTo);
         var saved = stack?.Capture();
         if (saved is var (manifest, _))
             writer.WriteBlock(manifest.Encode());

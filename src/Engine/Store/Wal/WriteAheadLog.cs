@@ -88,7 +88,7 @@ internal sealed partial class WriteAheadLog : IDisposable
         }
         catch (ShortLogException loss)
         {
-            // A log that ends before its checkpoint cannot go on with the rest, so its owner must not accept the loss.
+            // A log that ends before its checkpoint needs more than a lower slot.
             if (ReadCheckpoints().Newest > loss.LastLsn)
                 throw new WalCorruptionException(loss.File, loss.Offset, loss.Reason);
             throw;
@@ -354,7 +354,15 @@ internal sealed partial class WriteAheadLog : IDisposable
     public CheckpointWriter BeginCheckpoint(Lsn startLsn, ReadOnlySpan<byte> meta, CheckpointPace? pace = null) =>
         BeginCheckpoint(startLsn, meta, pace, hasRuns: false);
 
-    internal CheckpointWriter BeginCheckpoint(Lsn startLsn, ReadOnlySpan<byte> meta, CheckpointPace? pace, bool hasRuns)
+    /// <summary>The same with what only the log's owner knows.</summary>
+    /// <param name="upTo">The largest timestamp up to <paramref name="startLsn"/>; zero for that of the log.</param>
+    internal CheckpointWriter BeginCheckpoint(
+        Lsn startLsn,
+        ReadOnlySpan<byte> meta,
+        CheckpointPace? pace,
+        bool hasRuns,
+        Timestamp upTo = default
+    )
     {
         ThrowIfBroken();
         // Read first, so that a snapshot installed during the next lines is noticed.
@@ -366,7 +374,7 @@ internal sealed partial class WriteAheadLog : IDisposable
         lock (_gate)
             mark = _appendedBytes;
         return _checkpoints.Begin(
-            _checkpoints.Header(startLsn, epoch, LastTimestamp, meta) with
+            _checkpoints.Header(startLsn, epoch, upTo.IsZero ? LastTimestamp : upTo, meta) with
             {
                 HasRuns = hasRuns,
             },

@@ -94,25 +94,26 @@ internal sealed class StoppedCatalog(
     private RangeReplica OpenOld(ReplicaManifest manifest) =>
         manifest.Find(RangeId.Meta) is { IsOpened: true } entry
         && Array.Find([AsideOf(entry), _place], files.DirectoryExists) is { } path
-            ? OpenAlsoIfShort(manifest, entry, path)
+            ? OpenAlsoIfDamaged(manifest, entry, path)
             : throw new NodeStartException(
                 $"recover: node {node} has no replica of the catalog. Try the other nodes that remain; "
                     + "if none has one, restore a backup into a new database"
             );
 
     /// <summary>
-    /// A log that has lost its last records costs the vote, as at a start, because the operator may start the node
-    /// instead of confirming.
+    /// A damaged log costs the vote, as at a start, because the operator may start the node instead of confirming.
     /// </summary>
-    private RangeReplica OpenAlsoIfShort(ReplicaManifest manifest, ReplicaManifest.Entry entry, string path)
+    private RangeReplica OpenAlsoIfDamaged(ReplicaManifest manifest, ReplicaManifest.Entry entry, string path)
     {
         try
         {
             return OpenNow();
         }
-        catch (ShortLogException loss)
+        catch (WalCorruptionException damage)
         {
-            new Tails(files, directory, manifest, new(), NullLogger.Instance).AcceptLoss(RangeId.Meta, entry.Id, loss);
+            var tails = new Tails(files, directory, manifest, new(), NullLogger.Instance);
+            if (!tails.TrySalvage(RangeId.Meta, entry, path, damage))
+                throw;
             return OpenNow();
         }
 

@@ -24,8 +24,8 @@ public sealed class LogEndTests
         Assert.Contains("the log was durable up to LSN 4, but ends at 1", report, StringComparison.Ordinal);
         Assert.DoesNotContain("torn", report, StringComparison.Ordinal);
         Assert.Equal([false, true, true], All.Select(log => Votes(storage, log)));
-        Assert.Equal(TestLog.Entries(1, 1, 1), Open(storage, 0).ReadAll());
-        Assert.Single(disk.ListFiles(Node), name => name.StartsWith("tail-1.aside-", StringComparison.Ordinal));
+        Assert.Equal(TestLog.Entries(1, 3, 1), Open(storage, 0).ReadAll());
+        Assert.Single(disk.ListFiles(rig[0].Directory), WalFileNames.IsAside);
         Verify(disk, problems: 0);
     }
 
@@ -212,11 +212,11 @@ public sealed class LogEndTests
 
         SpoilEnd(disk, SegmentOf(rig[0]));
 
-        Assert.Throws<WalCorruptionException>(() => Open(Start(disk), 0));
+        Assert.Throws<WalCorruptionException>(() => OpenAlone(disk, rig[0]));
     }
 
     [Fact]
-    public void A_log_that_ends_before_its_checkpoint_is_damaged_and_no_loss_is_accepted()
+    public void A_log_that_ends_before_its_checkpoint_is_damaged_and_a_strong_replica_keeps_the_checkpoint()
     {
         using var rig = new JournalRig();
         rig.Write([0], records: 3);
@@ -225,9 +225,10 @@ public sealed class LogEndTests
         var storage = Start(disk);
         SpoilEnd(disk, SegmentOf(rig[0]));
 
-        Assert.Throws<WalCorruptionException>(() => Open(storage, 0));
+        Assert.Throws<WalCorruptionException>(() => OpenAlone(disk, rig[0]));
 
-        Assert.False(storage.FindReplica(RangeOf(0))!.HasForgotten);
+        Assert.False(Votes(storage, 0));
+        Assert.Equal(4UL, Open(storage, 0).LastLsn.Value);
     }
 
     [Fact]
@@ -244,7 +245,7 @@ public sealed class LogEndTests
         disk.Faults = _ => DiskFault.None;
 
         Assert.False(Votes(storage, 0));
-        Assert.Single(disk.ListFiles(Node), name => name.StartsWith("tail-1.aside-", StringComparison.Ordinal));
+        Assert.Single(disk.ListFiles(rig[0].Directory), WalFileNames.IsAside);
     }
 
     [Theory]
@@ -358,6 +359,10 @@ public sealed class LogEndTests
     }
 
     private static string SegmentOf(WriteAheadLog log) => Path.Combine(log.Directory, WalFileNames.Segment(new(1)));
+
+    /// <summary>The owners of other logs than those of strong replicas accept only a short log.</summary>
+    private static WriteAheadLog OpenAlone(FaultyFileSystem disk, WriteAheadLog log) =>
+        WriteAheadLog.Open(TestLog.Small, disk, log.Directory, RangeOf(0), log.Replica);
 
     private static void SpoilEnd(FaultyFileSystem disk, string path) =>
         disk.FlipBit(path, disk.ReadAll(path).AsSpan().LastIndexOfAnyExcept((byte)0), 0);

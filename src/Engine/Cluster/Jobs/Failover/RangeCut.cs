@@ -133,9 +133,12 @@ internal sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp Up
         lock (reader.Gate)
             transactions = Cut(reader.Transactions);
 
+        var unlogged = new UnloggedVersions(reader);
         foreach (var (rows, threshold) in VersionPages.Read(reader, Range, Timestamp.Zero, UpTo))
         {
             cancellationToken.ThrowIfCancellationRequested();
+            if (IsWhole) // the recovery of the catalog has added its own rows at BeginsAt
+                rows.RemoveAll(row => unlogged.Contains(row) && row.Version.Timestamp != BeginsAt);
             into(CheckpointBlockWriter.Encode(rows, threshold));
         }
 

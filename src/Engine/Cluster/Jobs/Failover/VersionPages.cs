@@ -46,12 +46,15 @@ internal static class VersionPages
         }
     }
 
-    /// <summary>Returns the newest version of each key, unless that deletes it.</summary>
+    /// <summary>Returns the newest version of each key that a recovery keeps, unless that deletes it.</summary>
     public static IEnumerable<MvccRow> ReadNewest(RangeReplica replica, RangeDescriptor range)
     {
         ReadOnlyMemory<byte> last = default;
+        var unlogged = new UnloggedVersions(replica);
         foreach (var row in Read(replica, range, Timestamp.Zero, Timestamp.Max).SelectMany(page => page.Rows))
         {
+            if (unlogged.Contains(row))
+                continue;
             if (!row.Version.IsTombstone && !row.Key.Span.SequenceEqual(last.Span))
                 yield return row;
             last = row.Key;

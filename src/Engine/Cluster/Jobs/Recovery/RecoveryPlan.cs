@@ -52,7 +52,7 @@ internal sealed class RecoveryPlan(
                 range.Id != RangeId.Meta
                 && (request.Keyspace ?? range.Keyspace) == range.Keyspace
                 && snapshot.FindKeyspace(range.Keyspace) is { MayBeLed: true, Keyspace.Family: KeyspaceFamily.Strong }
-                && !IsBeingFilled(range)
+                && !WillBeFilled(range)
                 && (
                     snapshot.FindMove(range.Id) is not null
                     || snapshot.Catalog.SkippedFrom is not null
@@ -344,15 +344,23 @@ internal sealed class RecoveryPlan(
             );
 
     /// <summary>
-    /// Whether the range is a successor with only its first voter, whose node still has what fills that.
+    /// Whether the range is a successor whose first voter is unfilled or not created yet, and whose node still has what
+    /// fills that voter.
     /// </summary>
-    private bool IsBeingFilled(RangeDescriptor range) =>
+    private bool WillBeFilled(RangeDescriptor range) =>
         range.Replicas is [var only]
-        && _replicas[range.Id].All(each => each.Node == only.Node && each.Report is { State: ReplicaState.Recovering })
+        && _replicas[range.Id].All(each => each.Node == only.Node && each.Report.IsUnfilled)
         && snapshot.Successions.FirstOrDefault(row => row.First == only.Id) is { } row
-        && (
-            row.IsEmpty
-                ? reports.GetValueOrDefault(only.Node)?.Incarnation == row.Source.Id.ToString()
-                : Has(row.Holder, row.Source)
-        );
+        && HasSource(row);
+
+    /// <summary>A source needs no vote, but all the records that its plan has counted.</summary>
+    private bool HasSource(SuccessionRow row)
+    {
+        if (row.IsEmpty)
+            return reports.GetValueOrDefault(row.Source.Node)?.Incarnation == row.Source.Id.ToString();
+        return _replicas[row.Holder]
+            .Select(each => each.Report)
+            .Where(report => report.Replica == row.Source.Id && report.State != ReplicaState.Broken)
+            .Any(report => report.Keys < 0 || report.Lsn >= row.Applied); // a closed replica reports no keys and no LSN
+    }
 }

@@ -16,7 +16,7 @@ namespace GrainDb.Engine.Jobs.Recovery;
 /// <summary>Tells the node that prepares a recovery what one of this node's replicas has. Changes nothing.</summary>
 internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog catalog)
 {
-    /// <summary>Null if the replica is gone, or its log is damaged. Blocks.</summary>
+    /// <summary>Null if the replica is gone, or nothing of its log can be used. Blocks.</summary>
     public async Task<ReplicaRemains?> AnswerAsync(RemainsSurvey survey)
     {
         if (store.Find(survey.Holder) is not { } entry)
@@ -41,7 +41,8 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
             throw new GrainDbException(
                 Failure.NotApplied(
                     ErrorCode.Corruption,
-                    $"{damage.Message}. To go on without it, stop node {nodes.Self} and move this replica's folder away"
+                    $"{damage.Message}. Restart node {nodes.Self}, which then keeps what is sound of this replica. "
+                        + "If the error stays, stop the node and move this replica's folder away"
                 )
             );
         }

@@ -72,7 +72,7 @@ internal sealed class ReplacedReplicas(
             if (!IsListed(row))
                 yield return Step(row.Range.Id, row.Failover, stopping => ListAsync(snapshot, row, stopping));
             else if (_listed.GetValueOrDefault(row.Range.Id) && !MustKeepHere(snapshot, row.Range.Id))
-                yield return Step(row.Range.Id, row.Failover, _ => DeleteAsync(row.Range.Id));
+                yield return Step(row.Range.Id, row.Failover, _ => DeleteAsync(snapshot, row.Range));
         }
 
         foreach (
@@ -150,9 +150,12 @@ internal sealed class ReplacedReplicas(
         _listed[range.Id] = true;
     }
 
-    private async Task DeleteAsync(RangeId range)
+    private async Task DeleteAsync(CatalogSnapshot snapshot, RangeDescriptor range)
     {
-        await store.ForgetAsync(range);
-        _listed.TryRemove(range, out _);
+        // The records behind a damaged one are neither in the successor nor in the list of lost writes.
+        if (snapshot.FindActive(range.Keyspace) is not null)
+            store.KeepAside(range.Id);
+        await store.ForgetAsync(range.Id);
+        _listed.TryRemove(range.Id, out _);
     }
 }

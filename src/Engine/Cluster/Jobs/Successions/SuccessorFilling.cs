@@ -105,7 +105,8 @@ internal sealed class SuccessorFilling(
                 row,
                 damage.Message,
                 damage.Gap is null
-                    ? "stop the node, move this replica's folder away, start it, and run `graindb recover`"
+                    ? "restart the node, which then keeps what is sound, and run `graindb recover`. "
+                        + "If this stays, move this replica's folder away while the node is stopped"
                     : $"run `graindb give-up {row.Holder}`, which keeps all other keys"
             );
             throw;
@@ -130,6 +131,13 @@ internal sealed class SuccessorFilling(
     )
     {
         var source = await store.RequireAsync(row.Holder, row.Source.Id);
+        if (row.KeptUpTo is not null && source.Replica.Log.LastLsn < row.Applied)
+        {
+            // The operator has confirmed more than it has now, and another replica may be the better source.
+            Stall(row, "its log has lost records since the preview", "run `graindb recover` again");
+            return false;
+        }
+
         cut.Load(source);
         var bytes = source.Replica.MeasureCopy(row.Range.Start, row.Range.End);
         if (store.ReserveRoom(new RoomRequest(row.Successor, bytes, row.Successor)) is { } noRoom)

@@ -32,6 +32,12 @@ internal sealed class ReplicaInspection(
             return;
         }
 
+        if (names.All(WalFileNames.IsAside))
+        {
+            output.WriteLine($"note {directory}: what damage has put aside of a replica that is gone");
+            return;
+        }
+
         if (details)
             output.WriteLine($"{directory}");
         if (names.Contains(WalFileNames.Discard))

@@ -3,10 +3,11 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Puts a damaged log aside, so that the next opening creates an empty one. The steps: (1) Durably write a mark. (2)
-/// Rename every file of the log and its checkpoints. If files of earlier damage already have these names, delete the
-/// files instead, because they contain only what was restored since; the mark records which of both. (3) The next
-/// opening durably creates the first segment, and (4) durably deletes the mark before the first append.
+/// Puts a log aside that <see cref="LogSalvage"/> cannot mend, so that the next opening creates an empty one. The
+/// steps: (1) Durably write a mark. (2) Rename every file of the log and its checkpoints. If the files of an earlier
+/// discard are still there, delete the files instead: that discard left an empty log, so they contain only what other
+/// replicas have sent since. The mark records which of both. (3) The next opening durably creates the first segment,
+/// and (4) durably deletes the mark before the first append.
 /// <para>
 /// A crash before step 1 leaves the damaged log. While the mark exists, each opening repeats steps 2 to 4, so no file
 /// of the old log is ever read. The renamed files stay until <see cref="DropAside"/>, because they may hold the last
@@ -27,7 +28,7 @@ internal static class LogDiscard
     /// <exception cref="DiskFullException">There is no space for the mark, and nothing has happened.</exception>
     public static void Run(IWalFileSystem fileSystem, string directory, RangeId range, Guid incarnation)
     {
-        var argument = HasAside(fileSystem, directory) ? Delete : PutAside;
+        var argument = fileSystem.ListFiles(directory).Any(WalFileNames.IsDiscarded) ? Delete : PutAside;
         IntentFile.Write(fileSystem, PathIn(directory), Magic, range, incarnation, argument);
         RemoveAll(fileSystem, directory, argument);
     }
@@ -54,7 +55,7 @@ internal static class LogDiscard
         files.FileSystem.SyncDirectory(files.Directory);
     }
 
-    /// <summary>Whether files of a damaged log have been put aside.</summary>
+    /// <summary>Whether a discard or a salvage has put files aside.</summary>
     public static bool HasAside(IWalFileSystem fileSystem, string directory) =>
         fileSystem.ListFiles(directory).Any(WalFileNames.IsAside);
 

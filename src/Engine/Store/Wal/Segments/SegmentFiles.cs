@@ -6,8 +6,9 @@ namespace GrainDb.Engine.Wal;
 /// <summary>Creates, reads and repairs segment files. Every change is durable when the call returns.</summary>
 internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, WalOptions options)
 {
-    // Larger than the largest possible segment, which is one with a single batch of the largest size.
-    private const long MaxSegmentFileBytes = WalBatch.MaxBytes + (1 << 20);
+    /// <summary>Larger than the largest segment, which is one with a single batch of the largest size.</summary>
+    public const long MaxSegmentFileBytes = WalBatch.MaxBytes + (1 << 20);
+
     private const int PageBytes = 4096;
 
     public IWalFileSystem FileSystem => fileSystem;

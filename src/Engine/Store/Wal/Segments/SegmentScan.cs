@@ -156,7 +156,8 @@ internal sealed class SegmentScan
         return searchFrom;
     }
 
-    private static int? FindFrame(ReadOnlySpan<byte> bytes, int from, int dataEnd, ulong salt, Lsn atLeast)
+    /// <summary>The offset of the first valid frame from an offset on; null if there is none.</summary>
+    public static int? FindFrame(ReadOnlySpan<byte> bytes, int from, int dataEnd, ulong salt, Lsn atLeast)
     {
         var end = Math.Min(dataEnd, bytes.Length - BatchFrame.Bytes + 1);
         for (var offset = from; offset < end; offset += WalRecordCodec.Alignment)

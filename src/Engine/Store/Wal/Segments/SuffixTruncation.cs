@@ -34,6 +34,22 @@ internal static class SuffixTruncation
         Complete(files, end, from);
     }
 
+    /// <summary>The first LSN that an interrupted truncation removes; null without a readable intent.</summary>
+    public static Lsn? FindPending(SegmentFiles files, RangeId range, Guid incarnation)
+    {
+        var path = PathIn(files.Directory);
+        if (files.FileSystem.IsMissing(path))
+            return null;
+        try
+        {
+            return new Lsn(IntentFile.Read(files.FileSystem, path, Magic, range, incarnation));
+        }
+        catch (WalCorruptionException damage) when (damage is not UnknownFormatException)
+        {
+            return null; // the replica has acknowledged nothing since, so the log may stay as it was before
+        }
+    }
+
     /// <summary>Does steps 2 to 4.</summary>
     public static void Complete(SegmentFiles files, LogEnd end, Lsn from)
     {

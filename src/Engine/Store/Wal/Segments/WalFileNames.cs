@@ -84,6 +84,9 @@ internal static class WalFileNames
 
     public static bool IsAside(string name) => name.StartsWith(AsidePrefix, StringComparison.Ordinal);
 
+    /// <summary>Whether a discard has put a file aside. A salvage puts a number before the old name.</summary>
+    public static bool IsDiscarded(string name) => IsAside(name) && IsPartOfLog(name[AsidePrefix.Length..]);
+
     private static bool TryParseRun(string name, string suffix, out long id)
     {
         var isRun = TryParse(name, RunPrefix, suffix, out var number);

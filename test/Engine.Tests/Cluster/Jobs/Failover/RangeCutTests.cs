@@ -6,6 +6,7 @@ using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Transactions;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -162,6 +163,42 @@ public sealed class RangeCutTests
 
         Assert.Equal(600, successor.Replica.GetFigures().Versions);
         Assert.All(Enumerable.Range(0, 300), key => Assert.Equal(value + 1, Read(rig, successor, $"k{key}")));
+    }
+
+    /// <summary>The checkpoint gets a decision and a put while it is written, and the log then loses both.</summary>
+    [Fact]
+    public void A_recovery_leaves_out_what_a_checkpoint_has_of_lost_records()
+    {
+        var rig = new ParticipantRig();
+        var (disk, options) = (rig.Range.Disk, rig.Range.Replica.Options);
+        rig.Range.Write(RangeRig.Put("a", "kept"));
+        var (id, prepared) = rig.Prepared(RangeRig.Put("b", "undecided"));
+        rig.Range.Write(RangeRig.Put("c", "kept"));
+        var segment = Path.Combine(options.Directory, WalFileNames.Segment(new(1)));
+        var sound = disk.ReadAll(segment);
+        disk.Faults = operation =>
+        {
+            if (!operation.Path.EndsWith(".ckpt.tmp", StringComparison.Ordinal))
+                return DiskFault.None;
+            disk.Faults = _ => DiskFault.None;
+            rig.Resolve(id, prepared);
+            rig.Range.Write(RangeRig.Put("a", "lost"));
+            return DiskFault.None;
+        };
+        rig.Range.Replica.Checkpoint(CancellationToken.None);
+        var damaged = disk.AfterPowerLoss(CrashOutcome.KeepUnsynced);
+        using (var file = damaged.Open(segment))
+            file.Write(0, sound);
+        new LogSalvage(new(damaged, options.Directory, options.Range, options.Incarnation)).Run();
+        using var replica = RangeReplica.Open(options, damaged, rig.Range.Clock);
+        Assert.Equal(4, replica.GetFigures().Versions);
+
+        var successor = Succeed(rig, Timestamp.Max, Open(rig, replica));
+
+        Assert.Equal(("kept", "kept"), (Read(rig, successor, "a"), Read(rig, successor, "c")));
+        Assert.Equal(2, successor.Replica.GetFigures().Versions);
+        Assert.Equal(id, Assert.Single(successor.Replica.Transactions.Prepared.ByAge).Id);
+        Assert.Equal(2, VersionPages.ReadNewest(replica, RangeRig.Descriptor).Count());
     }
 
     [Fact]
