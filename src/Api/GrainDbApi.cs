@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using GrainDb.Api.Access;
 using GrainDb.Api.Admin;
 using GrainDb.Api.Backups;
+using GrainDb.Api.Bulk;
 using GrainDb.Api.Bundles;
 using GrainDb.Api.Changes;
 using GrainDb.Api.Conflicts;
@@ -71,6 +72,8 @@ public static class GrainDbApi
         services.AddSingleton<ConflictsApi>();
         services.AddSingleton<ScanApi>();
         services.AddSingleton<IntervalsApi>();
+        services.AddSingleton<ListApi>();
+        services.AddSingleton<LoadApi>();
         services.AddSingleton<HistoryApi>();
         services.AddSingleton<BatchApi>();
         services.AddSingleton<BundleApi>();
@@ -147,6 +150,9 @@ public static class GrainDbApi
         routes
             .Needing(Permission.ScopedReader, Permission.ScopedWriter)
             .MapIntervals(Get<Operations>(), Get<IntervalsApi>());
+        routes
+            .Needing(Permission.ScopedReader, Permission.ScopedWriter)
+            .MapBulk(Get<Operations>(), Get<ListApi>(), Get<LoadApi>());
         routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapCrdts(Get<Operations>(), Get<CrdtApi>());
         routes
             .Needing(Permission.ScopedReader, Permission.ScopedWriter)

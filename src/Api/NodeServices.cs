@@ -26,6 +26,8 @@ internal static class NodeServices
         typeof(IKeyValueStore),
         typeof(IEventualStore),
         typeof(IEventualStates),
+        typeof(IEventualListing),
+        typeof(IEventualLoads),
         typeof(ITransactionStore),
         typeof(ISagaStore),
         typeof(IServiceActions),

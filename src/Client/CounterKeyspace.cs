@@ -43,6 +43,17 @@ public sealed class CounterKeyspace
     public async Task<long> GetAsync(Key key, CancellationToken cancellationToken = default) =>
         (await _calls.ReadAsync(key, cancellationToken))?.Value.GetInt64() ?? 0;
 
+    /// <summary>
+    /// Reads all counters, each once, in no useful order and without a snapshot. One that is created or deleted
+    /// meanwhile may or may not appear.
+    /// </summary>
+    /// <param name="prefix">Only keys that begin with this. The database still reads all keys.</param>
+    /// <param name="cancellationToken">Ends the enumeration.</param>
+    public IAsyncEnumerable<KeyValuePair<Key, long>> ListAsync(
+        Key prefix = default,
+        CancellationToken cancellationToken = default
+    ) => _calls.ListAsync<long>(prefix, (_, sum) => sum.GetInt64(), cancellationToken);
+
     /// <summary>Deletes a counter. What others write at the same time can stay.</summary>
     /// <param name="key">The counter.</param>
     /// <param name="cancellationToken">Ends the call.</param>

@@ -42,6 +42,18 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
             );
     }
 
+    /// <summary>Lists the keys with a prefix, each with its parsed content.</summary>
+    public IAsyncEnumerable<KeyValuePair<Key, T>> ListAsync<T>(
+        Key prefix,
+        Func<Key, JsonElement, T> parse,
+        CancellationToken cancellationToken
+    ) =>
+        new KeyListing(Transport, Keyspace, Level, prefix.Copy()).ReadAsync(
+            Type,
+            (key, row) => parse(key, row.Json),
+            cancellationToken
+        );
+
     public Task ChangeAsync(
         Key key,
         string operation,
@@ -61,6 +73,7 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
         }
 
         var call = NewWrite(HttpMethod.Post, key.PathBelow(Route, Keyspace), body.WrittenMemory, idempotencyKey);
+        call.With("Prefer", "return=minimal"); // otherwise the response has the whole set or map
         if (Type == Counter)
             call.Incrementing(new(Keyspace, key));
         return SendAsync(operation, call, context, cancellationToken);

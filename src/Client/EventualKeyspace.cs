@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using GrainDb.Client.Core;
+using GrainDb.Client.Core.Bulk;
 using GrainDb.Client.Http;
 using GrainDb.Client.Remote;
 using GrainDb.Client.Wire;
@@ -39,11 +40,27 @@ public sealed class EventualKeyspace<T>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>Its values, none if it does not exist, and the context for the next write.</returns>
-    public async Task<Siblings<T>> GetAsync(Key key, CancellationToken cancellationToken = default)
-    {
-        var found = await ReadAsync(key, cancellationToken);
-        return new(Parse(key, found), found.Context) { ExpiresAt = found.ExpiresAt };
-    }
+    public async Task<Siblings<T>> GetAsync(Key key, CancellationToken cancellationToken = default) =>
+        ToTyped(key, await ReadAsync(key, cancellationToken));
+
+    /// <summary>
+    /// Reads all keys, each once, in no useful order and without a snapshot. A key that is written or deleted meanwhile
+    /// may or may not appear.
+    /// </summary>
+    /// <param name="prefix">Only keys that begin with this. The database still reads all keys.</param>
+    /// <param name="cancellationToken">Ends the enumeration.</param>
+    /// <returns>Each key with what <see cref="GetAsync"/> would return for it.</returns>
+    /// <exception cref="ValueFormatException">A value is no <typeparamref name="T"/>.</exception>
+    public IAsyncEnumerable<KeyValuePair<Key, Siblings<T>>> ListAsync(
+        Key prefix = default,
+        CancellationToken cancellationToken = default
+    ) =>
+        Listing(prefix)
+            .ReadAsync(
+                type: null,
+                (key, row) => ToTyped(key, ToSiblings(row.Siblings ?? [row], row.Context)),
+                cancellationToken
+            );
 
     /// <summary>Stores a value. It replaces the values that its context stands for, and nothing else.</summary>
     /// <param name="key">The key.</param>
@@ -60,6 +77,42 @@ public sealed class EventualKeyspace<T>
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
     ) => await WriteAsync("put", Put(key, _format.Write(key, value), context, ttl), cancellationToken);
+
+#pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
+    /// <summary>
+    /// Stores any number of rows, at a fraction of the cost of single puts. Each row replaces the values that a read of
+    /// its key finds, and the last row of a key wins. <b>The whole is not atomic.</b>
+    /// </summary>
+    /// <param name="rows">Keys with their values, in any order.</param>
+    /// <param name="ttl">Each value disappears this long after its write; null for never.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The number of rows, with those that a later row of the same key has replaced.</returns>
+    /// <exception cref="GrainDbException">
+    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain, and
+    /// some later ones may be stored too. Any other exception has that number in <c>Data["Stored"]</c>.
+    /// </exception>
+    public async Task<long> PutManyAsync(
+        IAsyncEnumerable<(Key Key, T Value)> rows,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(rows);
+        var batches = new BulkWrite(Batches(ifExisting: null, cancellationToken));
+        return await batches.StoreAllAsync(rows, _format.Write, ttl, cancellationToken);
+    }
+
+    /// <inheritdoc cref="PutManyAsync(IAsyncEnumerable{ValueTuple{Key, T}}, TimeSpan?, CancellationToken)"/>
+    public Task<long> PutManyAsync(
+        IEnumerable<(Key Key, T Value)> rows,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(rows);
+        return PutManyAsync(rows.ToAsyncEnumerable(), ttl, cancellationToken);
+    }
+#pragma warning restore RS0026
 
     /// <summary>Deletes the values that a context stands for.</summary>
     /// <param name="key">The key.</param>
@@ -128,12 +181,17 @@ public sealed class EventualKeyspace<T>
             return new([], context);
         if (answer.Require().Status != HttpStatusCode.MultipleChoices)
             return new([new Blob(answer.Body, answer.MediaType)], context) { ExpiresAt = answer.ExpiresAt };
-        var rows = answer.Read(WireJson.Default.SiblingsDocument).Siblings;
-        return new([.. rows.Select(row => row.ReadValue())], context)
+        return ToSiblings(answer.Read(WireJson.Default.SiblingsDocument).Siblings, context);
+    }
+
+    private static Siblings<Blob> ToSiblings(List<RowDocument> rows, string? context) =>
+        new([.. rows.Select(row => row.ReadValue())], context)
         {
             ExpiresAt = rows.Exists(row => row.ExpiresAt is null) ? null : rows.Max(row => row.ExpiresAt),
         };
-    }
+
+    private Siblings<T> ToTyped(Key key, Siblings<Blob> found) =>
+        new(Parse(key, found), found.Context) { ExpiresAt = found.ExpiresAt };
 
     private T[] Parse(Key key, Siblings<Blob> found) => [.. found.Values.Select(stored => _format.Read(key, stored))];
 
@@ -145,6 +203,12 @@ public sealed class EventualKeyspace<T>
 
     /// <summary>The same keyspace with another time limit for each call.</summary>
     internal EventualKeyspace<T> Within(TimeSpan timeout) => new(_transport.Within(timeout), Name, _format, _level);
+
+    internal KeyListing Listing(Key prefix) =>
+        new(_transport, Name, _level, prefix.Copy()) { IsExact = _format.KeepsBytes };
+
+    internal EventualBatches Batches(EventualBatches.ExistingRow? ifExisting, CancellationToken cancellationToken) =>
+        new(_transport, Name, _level, cancellationToken) { IfExisting = ifExisting };
 
     private string PathOf(Key key) => key.PathBelow("/v1/kv", Name);
 

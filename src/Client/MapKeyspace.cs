@@ -77,10 +77,19 @@ public sealed class MapKeyspace<T>
     public async Task<IReadOnlyDictionary<string, T>> GetAsync(
         Key key,
         CancellationToken cancellationToken = default
-    ) =>
-        await _calls.ReadAsync(key, cancellationToken) is { } found
-            ? found.Value.EnumerateObject().ToDictionary(field => field.Name, field => field.Value.Read(key, _type))
-            : [];
+    ) => await _calls.ReadAsync(key, cancellationToken) is { } found ? Parse(key, found.Value) : [];
+
+    /// <summary>
+    /// Reads all maps, each once, in no useful order and without a snapshot. One that is created or deleted
+    /// meanwhile may or may not appear.
+    /// </summary>
+    /// <param name="prefix">Only keys that begin with this. The database still reads all keys.</param>
+    /// <param name="cancellationToken">Ends the enumeration.</param>
+    /// <exception cref="ValueFormatException">A value is no <typeparamref name="T"/>.</exception>
+    public IAsyncEnumerable<KeyValuePair<Key, IReadOnlyDictionary<string, T>>> ListAsync(
+        Key prefix = default,
+        CancellationToken cancellationToken = default
+    ) => _calls.ListAsync<IReadOnlyDictionary<string, T>>(prefix, Parse, cancellationToken);
 
     /// <summary>Deletes a map. What others write at the same time can stay.</summary>
     /// <param name="key">The map.</param>
@@ -93,4 +102,7 @@ public sealed class MapKeyspace<T>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken = default) =>
         _calls.DeleteAsync(key, cancellationToken);
+
+    private Dictionary<string, T> Parse(Key key, JsonElement map) =>
+        map.EnumerateObject().ToDictionary(field => field.Name, field => field.Value.Read(key, _type));
 }

@@ -41,6 +41,18 @@ public sealed class RegisterKeyspace<T>
     public async Task<T?> GetAsync(Key key, CancellationToken cancellationToken = default) =>
         await _calls.ReadAsync(key, cancellationToken) is { } found ? found.Value.Read(key, _type) : default;
 
+    /// <summary>
+    /// Reads all registers, each once, in no useful order and without a snapshot. One that is created or deleted
+    /// meanwhile may or may not appear.
+    /// </summary>
+    /// <param name="prefix">Only keys that begin with this. The database still reads all keys.</param>
+    /// <param name="cancellationToken">Ends the enumeration.</param>
+    /// <exception cref="ValueFormatException">A value is no <typeparamref name="T"/>.</exception>
+    public IAsyncEnumerable<KeyValuePair<Key, T>> ListAsync(
+        Key prefix = default,
+        CancellationToken cancellationToken = default
+    ) => _calls.ListAsync<T>(prefix, (key, value) => value.Read(key, _type), cancellationToken);
+
     /// <summary>Deletes a register. What others write at the same time can stay.</summary>
     /// <param name="key">The register.</param>
     /// <param name="cancellationToken">Ends the call.</param>

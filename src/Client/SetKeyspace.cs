@@ -4,7 +4,7 @@ namespace GrainDb.Client;
 
 /// <summary>
 /// An eventual keyspace of sets of texts (policy <c>crdt:orset</c>). If one client adds an element while another
-/// removes it, it stays. A set has at most 1 MiB.
+/// removes it, it stays. A set has at most 1 MiB, and each write costs as much as the whole set.
 /// </summary>
 public sealed class SetKeyspace
 {
@@ -51,6 +51,23 @@ public sealed class SetKeyspace
         await _calls.ReadAsync(key, cancellationToken) is { } found
             ? found.Value.Read(key, WireJson.Default.HashSetString)
             : [];
+
+    /// <summary>
+    /// Reads all sets, each once, in no useful order and without a snapshot. One that is created or deleted
+    /// meanwhile may or may not appear.
+    /// </summary>
+    /// <param name="prefix">Only keys that begin with this. The database still reads all keys.</param>
+    /// <param name="cancellationToken">Ends the enumeration.</param>
+    /// <exception cref="ValueFormatException">Another program added an element that is not text.</exception>
+    public IAsyncEnumerable<KeyValuePair<Key, IReadOnlySet<string>>> ListAsync(
+        Key prefix = default,
+        CancellationToken cancellationToken = default
+    ) =>
+        _calls.ListAsync<IReadOnlySet<string>>(
+            prefix,
+            (key, set) => set.Read(key, WireJson.Default.HashSetString),
+            cancellationToken
+        );
 
     /// <summary>Deletes a set. What others write at the same time can stay.</summary>
     /// <param name="key">The set.</param>

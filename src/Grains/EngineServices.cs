@@ -102,6 +102,8 @@ internal static class EngineServices
         services.Offer<IKeyspaceCatalog>(node => node.Control.Keyspaces);
         services.Offer<IKeyValueStore>(node => node.Requests.Keys);
         services.Offer<IEventualStore>(node => node.Partitions.Router);
+        services.Offer<IEventualListing>(node => node.Partitions.Listing);
+        services.Offer<IEventualLoads>(node => node.Partitions.Loads);
         services.Offer<IChangeFeed>(node => node.Requests.Feeds);
         services.Offer<ILeaseStore>(node => node.Requests.Leases);
         services.Offer<ILeaseDirectory>(node => node.Requests.LeaseDirectory);

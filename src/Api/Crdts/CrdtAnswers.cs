@@ -22,6 +22,14 @@ internal static class CrdtAnswers
         json.WriteStartObject();
         json.WriteString("type"u8, TypeOf(policy));
         json.WritePropertyName("value"u8);
+        WriteContent(json, policy, content);
+        json.WriteString("context"u8, ContextText.Format(seen));
+        json.WriteEndObject();
+        await writer.FlushAsync();
+    }
+
+    public static void WriteContent(Utf8JsonWriter json, ConflictPolicy policy, EventualContent content)
+    {
         switch (policy)
         {
             case ConflictPolicy.Counter:
@@ -53,10 +61,6 @@ internal static class CrdtAnswers
                     json.WriteNullValue();
                 break;
         }
-
-        json.WriteString("context"u8, ContextText.Format(seen));
-        json.WriteEndObject();
-        await writer.FlushAsync();
     }
 
     public static string TypeOf(ConflictPolicy policy) =>

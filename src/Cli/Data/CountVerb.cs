@@ -10,24 +10,32 @@ internal sealed class CountVerb : KeyspaceVerb
 {
     private readonly Argument<string?> _prefix = PrefixArgument();
     private readonly Option<string> _asOf = AsOfOption();
+    private readonly Option<string> _level = LevelOption.Create();
 
     public CountVerb()
         : base(
             "count",
             """
-            Count the keys of a strong keyspace, in one snapshot.
+            Count the keys of a keyspace.
+            A strong keyspace is counted in one snapshot. An eventual one has none, so keys can change meanwhile.
             Example: graindb count orders/
             """
         )
     {
         Add(_prefix);
         Add(_asOf);
+        Add(_level);
     }
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var range = KeyRange.Prefix(ToKey(context, context.Get(_prefix)));
-        var count = await CountAsync(context.Output, Keyspace(context), range, context.Get(_asOf), cancellationToken);
+        var prefix = ToKey(context, context.Get(_prefix));
+        var asOf = context.Get(_asOf);
+        var level = context.ParseLevel(_level);
+        var listed = await ListedRows.FindAsync(context, KeyspaceName(context), prefix, level, asOf, cancellationToken);
+        var count = listed is null
+            ? await CountAsync(context.Output, Keyspace(context), KeyRange.Prefix(prefix), asOf, cancellationToken)
+            : await listed.CountAsync(context.Output, cancellationToken);
         Print(context.Output, count);
         return ExitCode.Success;
     }

@@ -30,9 +30,9 @@ internal sealed class DeleteVerb : KeyspaceVerb
     {
         if (_many.ReadRange(context, hasKey: context.Get(_key) is not null, text => ToKey(context, text)) is { } range)
         {
-            if ((context.Get(_ifVersion) ?? context.Get(_level)) is not null)
-                throw new VerbException($"{_ifVersion.Name} and {_level.Name} are for one key.");
-            await _many.RunAsync(context, Keyspace(context), range, cancellationToken);
+            if (context.Get(_ifVersion) is not null)
+                throw new VerbException($"{_ifVersion.Name} is for one key.");
+            await _many.RunAsync(context, Keyspace(context), range, context.ParseLevel(_level), cancellationToken);
             return ExitCode.Success;
         }
 

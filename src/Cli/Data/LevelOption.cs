@@ -22,10 +22,16 @@ internal static class LevelOption
         string keyspace,
         CancellationToken cancellationToken
     ) =>
-        context.Get(option) is not { } name ? null
-        : await context.Connection.IsEventualAsync(keyspace, cancellationToken)
-            ? Enum.Parse<EventualLevel>(name, ignoreCase: true)
-        : throw new VerbException($"--level is for eventual keyspaces, and {keyspace} is strong.");
+        context.ParseLevel(option) is not { } level ? null
+        : await context.Connection.IsEventualAsync(keyspace, cancellationToken) ? level
+        : throw NotForStrong(keyspace);
+
+    /// <summary>Returns the level that was given, whatever the keyspace is; null for none.</summary>
+    public static EventualLevel? ParseLevel(this VerbContext context, Option<string> option) =>
+        context.Get(option) is { } name ? Enum.Parse<EventualLevel>(name, ignoreCase: true) : null;
+
+    public static VerbException NotForStrong(string keyspace) =>
+        new($"--level is for eventual keyspaces, and {keyspace} is strong.");
 
     public static EventualKeyspace<Blob> AtOrDefault(this EventualKeyspace<Blob> keyspace, EventualLevel? level) =>
         level is { } chosen ? keyspace.At(chosen) : keyspace;

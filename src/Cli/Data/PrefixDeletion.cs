@@ -46,12 +46,23 @@ internal sealed class PrefixDeletion
         VerbContext context,
         Keyspace<Blob> keyspace,
         KeyRange range,
+        EventualLevel? level,
         CancellationToken cancellationToken
     )
     {
+        var listed = await ListedRows.FindAsync(
+            context,
+            keyspace.Name,
+            range.Start,
+            level,
+            asOf: null,
+            cancellationToken
+        );
         if (context.Get(_dryRun))
         {
-            var count = await CountVerb.CountAsync(context.Output, keyspace, range, asOf: null, cancellationToken);
+            var count = listed is null
+                ? await CountVerb.CountAsync(context.Output, keyspace, range, asOf: null, cancellationToken)
+                : await listed.CountAsync(context.Output, cancellationToken);
             context.Output.Result(new { deleted = 0, wouldDelete = count }, $"Would delete {Keys(count)}.");
             return;
         }
@@ -66,13 +77,16 @@ internal sealed class PrefixDeletion
                 async token => deleted + await keyspace.CountAsync(range, token),
                 TimeProvider.System
             );
-            await keyspace.DeleteRangeAsync(range, Show, cancellationToken);
+            if (listed is null)
+                await keyspace.DeleteRangeAsync(range, Show, cancellationToken);
+            else
+                await listed.DeleteAsync(Show, cancellationToken);
 
             void Show(long soFar)
             {
                 deleted = soFar;
                 if (progress.IsDue)
-                    progress.Show($"{Keys(soFar)} deleted", expected.ShareOf(soFar));
+                    progress.Show($"{Keys(soFar)} deleted", listed is null ? expected.ShareOf(soFar) : null);
             }
         }
         catch (Exception exception) when (deleted > 0 && exception is GrainDbException or OperationCanceledException)

@@ -26,6 +26,9 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
     /// <summary>The digest of the lease with which the value was put; null for none.</summary>
     public string? LeaseDigest { get; init; }
 
+    /// <summary>In an export: the concurrent values of a key that has several, and then no value of its own.</summary>
+    public IReadOnlyList<Row>? Siblings { get; init; }
+
     public string ShownExpiry => LeaseDigest is null ? Shown.Time(ExpiresAt) : "with its lease";
 
     public string ShownValue =>
@@ -47,6 +50,12 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
                 json.WriteString("key64", Key.ToBase64());
             if (Value is { } value)
                 WriteValue(json, value, isExact);
+            if (Siblings is not null)
+            {
+                json.WritePropertyName("siblings");
+                WriteSiblings(json);
+            }
+
             if (IsDeleted || IsOfDelete)
                 json.WriteBoolean("deleted", IsDeleted);
             if (IsExpired)
@@ -63,6 +72,22 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
                 json.WriteString("cursor", Cursor);
             json.WriteEndObject();
         });
+
+    /// <summary>Writes the <see cref="Siblings"/> as an array of exported rows without keys.</summary>
+    public void WriteSiblings(Utf8JsonWriter json)
+    {
+        json.WriteStartArray();
+        foreach (var sibling in Siblings!)
+        {
+            json.WriteStartObject();
+            WriteValue(json, sibling.Value!.Value, isExact: true);
+            if (sibling.ExpiresAt is not null)
+                json.WriteString("expiresAt", Shown.Time(sibling.ExpiresAt));
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
 
     private static void WriteValue(Utf8JsonWriter json, Blob value, bool isExact)
     {

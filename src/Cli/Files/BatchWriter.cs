@@ -25,8 +25,6 @@ internal sealed class BatchWriter(
     CancellationToken cancellationToken
 ) : IBatchStore
 {
-    private const int ParallelEventualWrites = 32;
-
     private static readonly TimeSpan ShortestTimeToLive = TimeSpan.FromSeconds(1);
 
     /// <summary>An imported expiry has moved by its request's time, and by the error of the user's clock.</summary>
@@ -38,26 +36,25 @@ internal sealed class BatchWriter(
     private readonly ConcurrentDictionary<RowBatch, List<(long Line, DateTimeOffset? ExpiresAt)>> _sources = new();
 
     private long _unchanged;
-    private volatile bool _hasBegunEventual;
 
-    /// <summary>An eventual batch has many requests under way by itself.</summary>
-    public bool IsInTurn => isEventual;
+    public bool IsInTurn => false;
 
-    public bool MayHaveStored => _hasBegunEventual || Frames.MayHaveStored;
+    public bool MayHaveStored => Store.MayHaveStored;
 
     /// <summary>The rows that were not written, because their keys had them already.</summary>
     public long Unchanged => Interlocked.Read(ref _unchanged);
 
-    private FrameBatches Frames =>
-        field ??= new(client.Backend, keyspace, session: null, cancellationToken)
-        {
-            IfExisting = replaces ? null : FindStoredAsync,
-        };
+    private IBatchStore Store =>
+        field ??= isEventual
+            ? client.EventualKeyspace(keyspace).Batches(replaces ? null : CountAsStored, cancellationToken)
+            : new FrameBatches(client.Backend, keyspace, session: null, cancellationToken)
+            {
+                IfExisting = replaces ? null : FindStoredAsync,
+            };
 
     public void Limit(RowBatch batch)
     {
-        if (!isEventual)
-            Frames.Limit(batch);
+        Store.Limit(batch);
         _sources.GetOrAdd(batch, _ => []).Clear();
     }
 
@@ -78,20 +75,7 @@ internal sealed class BatchWriter(
             throw new KeyTakenException(line, row.Key, $"is also that of line {RowAt(batch, repeated.Earlier).Line}");
         }
 
-        if (!isEventual)
-            return Frames.StoreAsync(batch, isLast);
-
-        // Eventual rows are written one by one.
-        _hasBegunEventual |= batch.Count > 1;
-        return Parallel.ForEachAsync(
-            batch.Sorted.Order().Select(place => RowAt(batch, place)),
-            new ParallelOptions
-            {
-                MaxDegreeOfParallelism = ParallelEventualWrites,
-                CancellationToken = cancellationToken,
-            },
-            WriteEventualAsync
-        );
+        return Store.StoreAsync(batch, isLast);
     }
 
     /// <summary>The API takes only a time to live. So an expiry moves by the time until the commit.</summary>
@@ -140,17 +124,8 @@ internal sealed class BatchWriter(
         }
     }
 
-    /// <summary>Another write after the read is concurrent, so the keyspace's policy merges the two.</summary>
-    private async ValueTask WriteEventualAsync(NumberedRow numbered, CancellationToken token)
-    {
-        var row = numbered.Row;
-        var eventual = client.EventualKeyspace(keyspace);
-        var found = await eventual.GetAsync(row.Key, token);
-        if (replaces || found.Values.Count == 0)
-            await eventual.PutAsync(row.Key, row.Value!.Value, found.Context, TimeToLive(row), token);
-        else
-            CountAsStored(numbered, found.Values, found.ExpiresAt);
-    }
+    private void CountAsStored(RowBatch batch, int place, Siblings<Blob> found) =>
+        CountAsStored(RowAt(batch, place), found.Values, found.ExpiresAt);
 
     private void CountAsStored(NumberedRow numbered, IReadOnlyList<Blob> values, DateTimeOffset? expiresAt)
     {

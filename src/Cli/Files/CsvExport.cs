@@ -1,10 +1,12 @@
 using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
+using System.Text.Json;
 using System.Text.Unicode;
 using CsvHelper;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
+using GrainDb.Client;
 
 namespace GrainDb.Cli.Files;
 
@@ -20,13 +22,18 @@ internal sealed class CsvExport : IDisposable
     private static readonly SearchValues<char> NeedQuotes = SearchValues.Create("\",;|\t\n ");
 
     private readonly CsvWriter _csv;
+    private readonly bool _isEventual;
 
-    public CsvExport(Stream stream, string delimiter)
+    /// <summary>The export of an eventual keyspace has one more column, for keys with several values.</summary>
+    public CsvExport(Stream stream, string delimiter, bool isEventual)
     {
+        _isEventual = isEventual;
+
         // Excel needs the byte-order mark to read UTF-8.
         var options = new CsvWriterOptions { Separator = delimiter[0], WriteByteOrderMark = true };
         _csv = CsvWriter.Create(stream, options, leaveOpen: true);
         WriteCells([.. Columns]);
+        EndRecord(siblings: "siblings");
     }
 
     public static IReadOnlyList<string> Columns { get; } =
@@ -34,10 +41,11 @@ internal sealed class CsvExport : IDisposable
 
     public void Write(Row row)
     {
-        var blob = row.Value!.Value;
+        var blob = row.Siblings is null ? row.Value!.Value : new Blob(Bytes: default, MediaType: "");
         var (key, key64) = Encode(row.Key.Bytes.Span);
         var (value, value64) = Encode(blob.Bytes.Span);
         WriteCells(key, value, blob.MediaType, row.ExpiresAt is null ? "" : Shown.Time(row.ExpiresAt), key64, value64);
+        EndRecord(row.Siblings is null ? "" : SiblingsOf(row));
     }
 
     public void Dispose() => _csv.Dispose();
@@ -50,6 +58,21 @@ internal sealed class CsvExport : IDisposable
             ? (text, "")
             : ("", Base64Url.EncodeToString(bytes));
 
+    private static string SiblingsOf(Row row)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(bytes))
+            row.WriteSiblings(json);
+        return Encoding.UTF8.GetString(bytes.WrittenSpan);
+    }
+
+    private void EndRecord(string siblings)
+    {
+        if (_isEventual)
+            WriteCells(siblings);
+        _csv.EndRecord();
+    }
+
     private void WriteCells(params ReadOnlySpan<string> cells)
     {
         foreach (var cell in cells)
@@ -57,6 +80,5 @@ internal sealed class CsvExport : IDisposable
             var quoting = cell.ContainsAny(NeedQuotes) ? CsvQuoting.Always : CsvQuoting.WhenNeeded;
             _csv.WriteField(FormulaGuard.Add(cell), quoting);
         }
-        _csv.EndRecord();
     }
 }

@@ -16,6 +16,7 @@ internal sealed class ExportVerb : KeyspaceVerb
     };
     private readonly Option<string> _prefix = OptionTypes.Text("--prefix", "PREFIX", "Only keys that begin with this.");
     private readonly Option<string> _asOf = AsOfOption();
+    private readonly Option<string> _level = LevelOption.Create();
     private readonly Option<string> _format = FileOptionTypes.Format(
         "csv for .csv, .tsv and with --delimiter, else jsonl"
     );
@@ -25,7 +26,8 @@ internal sealed class ExportVerb : KeyspaceVerb
         : base(
             "export",
             """
-            Write a snapshot of a strong keyspace as JSON lines or CSV.
+            Write the keys and values of a keyspace as JSON lines or CSV.
+            A strong keyspace gives one snapshot. An eventual one gives each key once, in no order.
             Both formats keep binary keys and values, content types and expiries. Keys with a lease are left out.
             Example: graindb export orders.csv --prefix orders/
             """
@@ -34,6 +36,7 @@ internal sealed class ExportVerb : KeyspaceVerb
         Add(_file);
         Add(_prefix);
         Add(_asOf);
+        Add(_level);
         Add(_format);
         Add(_delimiter);
     }
@@ -44,48 +47,62 @@ internal sealed class ExportVerb : KeyspaceVerb
     {
         var path = context.Get(_file) ?? "-";
         var delimiter = ChooseDelimiter(context, Path.GetExtension(path).ToLowerInvariant());
-        var range = KeyRange.Prefix(ToKey(context, context.Get(_prefix)));
-        var scan = new RowScan(context.Connection, KeyspaceName(context), range)
-        {
-            AsOf = context.Get(_asOf),
-            IsExact = true,
-        };
-        await using var expected = new ExpectedKeys(
-            token => Keyspace(context).CountAsync(range, context.Get(_asOf), progress: null, token),
-            TimeProvider.System
-        );
-        long exported,
-            leased;
-        // Opened by name, a redirected output would be replaced, or get the summary among its rows.
-        if (path is "-" or "/dev/stdout" or "/dev/fd/1")
-        {
-            using (var progress = context.Shell.IsOutputTerminal ? null : context.Output.Progress())
-                (_, leased) = await WriteAsync(scan, context.Output, delimiter, progress, expected, cancellationToken);
-            NoteLeftOut(context.Output, leased);
-            return ExitCode.Success;
-        }
+        var prefix = ToKey(context, context.Get(_prefix));
 
-        if (Directory.Exists(path) || !Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(path))))
+        // Opened by name, a redirected output would be replaced, or get the summary among its rows.
+        var isStandardOutput = path is "-" or "/dev/stdout" or "/dev/fd/1";
+        if (
+            !isStandardOutput
+            && (Directory.Exists(path) || !Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(path))))
+        )
             throw new VerbException(
                 $"Cannot write {path}: name a file in a directory that exists. To select keys, use --prefix."
             );
+
+        var range = KeyRange.Prefix(prefix);
+        var asOf = context.Get(_asOf);
+        var level = context.ParseLevel(_level);
+        var listed = await ListedRows.FindAsync(context, KeyspaceName(context), prefix, level, asOf, cancellationToken);
+        var scan = new RowScan(context.Connection, KeyspaceName(context), range) { AsOf = asOf, IsExact = true };
+        var rows = listed?.ReadAsync(cancellationToken) ?? scan.ReadAsync(cancellationToken);
+
+        // Counting an eventual keyspace would cost as much as exporting it.
+        await using var expected = listed is not null
+            ? null
+            : new ExpectedKeys(
+                token => Keyspace(context).CountAsync(range, asOf, progress: null, token),
+                TimeProvider.System
+            );
+        var export = new RowExport(delimiter, isEventual: listed is not null, expected);
+        if (isStandardOutput)
+        {
+            using (var progress = context.Shell.IsOutputTerminal ? null : context.Output.Progress())
+                await export.WriteAsync(rows, context.Output, progress);
+            export.WriteNotes(context.Output);
+            return ExitCode.Success;
+        }
+
         using var file = new ExportFile(path);
         using (var progress = context.Output.Progress())
         using (
             var output = new Output(context.Shell with { Output = file.Stream, IsOutputTerminal = false }, isJson: true)
         )
-            (exported, leased) = await WriteAsync(scan, output, delimiter, progress, expected, cancellationToken);
+            await export.WriteAsync(rows, output, progress);
         file.Complete();
-        NoteLeftOut(context.Output, leased);
-        context.Output.Result(
-            new
-            {
-                exported,
-                leased,
-                scan.ReadTimestamp,
-            },
-            $"Exported {Shown.Count(exported, "row")} to {path}, as of {scan.ReadTimestamp}."
-        );
+        export.WriteNotes(context.Output);
+        var summary = $"Exported {Shown.Count(export.Exported, "row")} to {path}";
+        if (listed is null)
+            context.Output.Result(
+                new
+                {
+                    export.Exported,
+                    export.Leased,
+                    scan.ReadTimestamp,
+                },
+                $"{summary}, as of {scan.ReadTimestamp}."
+            );
+        else
+            context.Output.Result(new { export.Exported, export.WithSiblings }, $"{summary}.");
         return ExitCode.Success;
     }
 
@@ -106,41 +123,4 @@ internal sealed class ExportVerb : KeyspaceVerb
             (FileOptionTypes.Csv, _, _) or (_, _, ".csv") => ",",
             _ => null,
         };
-
-    private static void NoteLeftOut(Output output, long leased)
-    {
-        if (leased > 0)
-            output.Note($"Left out {Shown.Count(leased, "key")} with a lease, which an import would make permanent.");
-    }
-
-    private static async Task<(long Exported, long Leased)> WriteAsync(
-        RowScan scan,
-        Output output,
-        string? delimiter,
-        Progress? progress,
-        ExpectedKeys expected,
-        CancellationToken cancellationToken
-    )
-    {
-        using var csv = delimiter is null ? null : new CsvExport(output.Bytes, delimiter);
-        var (count, leased) = (0L, 0L);
-        await foreach (var row in scan.ReadAsync(cancellationToken))
-        {
-            if (row.LeaseDigest is not null)
-            {
-                leased++;
-                continue;
-            }
-
-            if (csv is null)
-                (row with { Version = null }).PrintJson(output, isExact: true);
-            else
-                csv.Write(row);
-            count++;
-            if (progress is { IsDue: true })
-                progress.Show($"{Shown.Count(count, "row")} exported", expected.ShareOf(count + leased));
-        }
-
-        return (count, leased);
-    }
 }

@@ -127,6 +127,9 @@ internal sealed partial class RowLayout(Key prefix, OwnColumns? own, ExpiryParse
     /// <summary>An export has no such field, but the output of a scan has.</summary>
     private static bool IsLease(Field field) => !field.IsEmpty && Field.Normalize(field.Name) == "leasedigest";
 
+    private static bool HasSiblings(Field field) =>
+        !field.IsEmpty && Field.Normalize(field.Name) == "siblings" && field.Content.StartsWith('[');
+
     /// <summary>Throws as <see cref="ToRow"/> does, and adds nothing to <see cref="Ignored"/>.</summary>
     public void Check(List<Field> fields) => new RowLayout(prefix, own, expiries).ToRow(fields, json: null, number: 1);
 
@@ -193,6 +196,11 @@ internal sealed partial class RowLayout(Key prefix, OwnColumns? own, ExpiryParse
             );
         if (Given("key") is { } text && !key.AsSpan().SequenceEqual(KeyOf(text)))
             throw new VerbException("key and key64 name different keys. Keep one.");
+        if ((Given("value") ?? Given("value64") ?? Given("json")) is null && fields.Exists(HasSiblings))
+            throw new VerbException(
+                $"The key '{Shown.Cut(Shown.Key(key))}' has several concurrent values, and import does not choose one. "
+                    + "Merge them in their keyspace and export again, or give the row one value."
+            );
         var value = (Given("value"), Given("value64"), Given("json")) switch
         {
             ({ } plain, null, null) => ValueOf(plain),

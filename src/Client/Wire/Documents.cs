@@ -76,6 +76,12 @@ internal sealed record HistoryPage(List<RowDocument> Versions, string? Cursor);
 /// <summary>The concurrent values of a key.</summary>
 internal sealed record SiblingsDocument(List<RowDocument> Siblings);
 
+/// <summary>A page of a listing. Its type is null if the keys have plain values.</summary>
+internal sealed record ListPage(string? Type, List<RowDocument> Items, string? Cursor);
+
+/// <summary>The indexes of the rows that a load has left out, because their keys exist.</summary>
+internal sealed record LoadedRows(int[] Existing);
+
 /// <summary>A counter, set, map or register.</summary>
 internal sealed record DataTypeDocument(string Type, JsonElement Value, string Context);
 
@@ -114,8 +120,8 @@ internal sealed record TransactDocument(
 internal sealed record FailedCheck(int Index);
 
 /// <summary>
-/// A row of a scan or a history, a change, a result of a transaction, or a key of an error. All of them write keys and
-/// values in the same way.
+/// A row of a scan, a listing or a history, a change, a result of a transaction, or a key of an error. All of them
+/// write keys and values in the same way.
 /// </summary>
 internal sealed record RowDocument
 {
@@ -152,6 +158,12 @@ internal sealed record RowDocument
 
     /// <summary>Of a delete; null for other writes, and if the answer does not say.</summary>
     public bool? Existed { get; init; }
+
+    /// <summary>In a listing: the concurrent values; null if the row itself has the only one.</summary>
+    public List<RowDocument>? Siblings { get; init; }
+
+    /// <summary>In a listing: the context for the next write.</summary>
+    public string? Context { get; init; }
 
     /// <summary>The key. A row with both forms has text that no path can contain.</summary>
     public Key ReadKey() => Key64 is null ? new Key(Key ?? "") : new Key(Base64Url.DecodeFromChars(Key64));
@@ -196,6 +208,8 @@ internal readonly record struct RangeStart(long Id, string Start64, bool Leads);
 [JsonSerializable(typeof(TransactDocument))]
 [JsonSerializable(typeof(RowDocument))]
 [JsonSerializable(typeof(SiblingsDocument))]
+[JsonSerializable(typeof(ListPage))]
+[JsonSerializable(typeof(LoadedRows))]
 [JsonSerializable(typeof(Saga))]
 [JsonSerializable(typeof(SagaPage))]
 [JsonSerializable(typeof(SagaHistoryPage))]

@@ -25,7 +25,14 @@ internal sealed class BackupParts : IDisposable
 
         var jobs = new BackupJobs(meta, host.Instance, databaseTime, host.Log<BackupJobs>());
         var runner = new JobRunner(node, jobs, view, meta, host.Scheduler, time, host.Log<JobRunner>(), stopping);
-        var transfer = new KeyspaceTransfer(view, control.Router, partitions.View, partitions.Transport, time);
+        var transfer = new KeyspaceTransfer(
+            view,
+            control.Router,
+            partitions.View,
+            partitions.Transport,
+            partitions.Reader,
+            time
+        );
         var restore = new RestoreSteps(
             transfer,
             control.Keyspaces,

@@ -29,6 +29,9 @@ internal sealed class PartitionParts
         Coordinator = new(nodes, own, View, Transport, catalog, options, clock, time);
         Conflicts = new(nodes, View, own, Transport, time);
         Router = new(nodes, View, Transport, Conflicts, catalog, control.Requests, host.Profiler, clock, time);
+        Reader = new(Router, View, Transport, catalog, time);
+        Listing = new(Router, Reader, clock, time);
+        Loads = new(Router, Reader, catalog, options, clock, time);
         var (meters, log) = (new EventualInstruments(nodes, own, Hints), host.Log<AntiEntropy>());
         var tombstones = new TombstoneCollection(nodes, own, View, Transport, meters, options, clock, time, log);
         Repair = new(nodes, own, View, Transport, tombstones, meters, options, time, log);
@@ -82,6 +85,12 @@ internal sealed class PartitionParts
     public ConflictSearch Conflicts { get; }
 
     public EventualRouter Router { get; }
+
+    public PartitionReader Reader { get; }
+
+    public EventualListing Listing { get; }
+
+    public EventualLoads Loads { get; }
 
     public AntiEntropy Repair { get; }
 

@@ -20,7 +20,15 @@ public sealed record CoordinateWrite(
     [property: Id(2)] EventualLevel Level,
     [property: Id(3)] IdempotencyStamp? Idempotency,
     [property: Id(4)] TimeSpan Patience
-);
+)
+{
+    /// <summary>
+    /// In a load: the puts of further keys of the partition, which share the flushes and messages of the first. Null
+    /// for any other write. Nodes of 0.7.0 must not get it.
+    /// </summary>
+    [Id(5)]
+    public EventualWrite[]? Further { get; init; }
+}
 
 /// <summary>Asks a replica to coordinate a read.</summary>
 /// <param name="Configuration">Version of the partition configuration that the sender uses.</param>

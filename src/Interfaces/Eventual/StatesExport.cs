@@ -9,7 +9,18 @@ public sealed record StatesExport(
     [property: Id(0)] Guid Replica,
     [property: Id(1)] long Configuration,
     [property: Id(2)] ReadOnlyMemory<byte> After
-);
+)
+{
+    /// <summary>The most keys of the page; 0 for as many as fit. Nodes of 0.7.0 ignore it.</summary>
+    [Id(3)]
+    public int MaxKeys { get; init; }
+
+    /// <summary>
+    /// Asks only for these keys, which are in the order of a page; null for all. Nodes of 0.7.0 must not get it.
+    /// </summary>
+    [Id(4)]
+    public ReadOnlyMemory<byte>[]? Keys { get; init; }
+}
 
 /// <summary>Answer to <see cref="StatesExport"/>.</summary>
 /// <param name="Items">The states. Only the last page can be empty.</param>
@@ -26,4 +37,12 @@ public sealed record StatesPage(
 {
     /// <summary>The answer of a replica that cannot be read.</summary>
     public static StatesPage Refused { get; } = new([], IsLast: true, Counts: false);
+
+    /// <summary>The replica's epoch before it read the states; null from a node of 0.7.0.</summary>
+    [Id(3)]
+    public long? Epoch { get; init; }
+
+    /// <summary>Its floor after it read them; null from a node of 0.7.0.</summary>
+    [Id(4)]
+    public long? Floor { get; init; }
 }

@@ -130,6 +130,13 @@ public sealed class RealNodeContractTests : IDisposable
         await SendAsync("GET /v1/kv/e/a");
         await SendAsync("GET /v1/kv/e/a?explain=true");
         await SendAsync("GET /v1/conflicts?keyspace=e");
+        byte[] frame = [1, 0, 1, (byte)'e', 1, 0, 1, 0, 0, 0, 0, 0, 1, 0, 1, 0, 0, 0, .. "bv"u8];
+        using var load = new HttpRequestMessage(HttpMethod.Post, "/v1/load");
+        load.Content = new ByteArrayContent([.. frame, .. System.IO.Hashing.Crc32.Hash(frame)]);
+        load.Content.Headers.ContentType = new("application/vnd.graindb.writes");
+        await SendAsync(load);
+        await SendAsync("GET /v1/list/e");
+        await SendAsync("GET /v1/list/e?limit=1&keysOnly=true");
         await SendAsync("PUT /v1/keyspaces/c", """{"family":"eventual","partitions":1,"conflict":"crdt:orset"}""");
         foreach (var key in new[] { "c/a", "c?key64=_w" })
         {
@@ -137,6 +144,7 @@ public sealed class RealNodeContractTests : IDisposable
             await SendAsync($"GET /v1/crdt/{key}");
         }
 
+        await SendAsync("GET /v1/list/c");
         await SendAsync("DELETE /v1/keyspaces/c?confirm=c");
     }
 

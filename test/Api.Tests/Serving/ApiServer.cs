@@ -115,6 +115,7 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IKeyspaceDirectory>(directory);
         builder.Services.AddSingleton<IEventualStore>(eventual);
         builder.Services.AddSingleton<IEventualStates, EventualStates>();
+        builder.Services.AddSingleton<IEventualListing, FakeBulk>().AddSingleton<IEventualLoads, FakeBulk>();
         builder.Services.AddSingleton<IOrderStore>(orders);
         builder.Services.AddSingleton<ITransactionStore>(transactions);
         builder.Services.AddSingleton<ISagaStore>(sagas);

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Backups;
+using GrainDb.Engine.Partitions;
 
 namespace GrainDb.Cluster.Tests.Backups;
 

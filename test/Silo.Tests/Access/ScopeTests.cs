@@ -29,6 +29,7 @@ public sealed class ScopeTests(ClosedServer server)
     [InlineData("GET /v1/kv/sorted?start=a/&end=@z", null, 200)]
     [InlineData("POST /v1/query/hashed", "{'prefix':'@'}", 200)]
     [InlineData("GET /v1/count/sorted?prefix=@", null, 200)]
+    [InlineData("GET /v1/list/cache?prefix=@", null, 200)]
     [InlineData("POST /v1/delete/sorted?prefix=@none", null, 200)]
     [InlineData("POST /v1/delete/sorted?start=a/y&end=@z", null, 200)]
     [InlineData("GET /v1/watch/sorted?prefix=@&wait=0s", null, 200)]
@@ -55,6 +56,42 @@ public sealed class ScopeTests(ClosedServer server)
                 json?.Replace("@", prefix, StringComparison.Ordinal)
             );
             Assert.True(reply.Status == expected, $"'{prefix}': {reply.Status} {reply.Text}");
+        }
+    }
+
+    [Fact]
+    public async Task A_load_stays_within_the_scopes_and_the_cursor_of_a_listing_is_sealed()
+    {
+        var secret = await server.CreateAsync("writer", Scopes);
+        var reader = await server.CreateAsync("reader", Scopes);
+        Assert.Equal(200, await LoadAsync(secret, "a/l1", "a/l2", "a/l3"));
+        Assert.Equal(403, await LoadAsync(secret, "a/l4", "b/l5"));
+        Assert.Equal(403, await LoadAsync(reader, "a/l6"));
+
+        var keys = new List<string?>();
+        for (var cursor = ""; cursor is not null; )
+        {
+            var line = $"GET /v1/list/cache?prefix=a/l&limit=1{cursor}";
+            var page = (await server.SendAsync(reader, line)).Json;
+            keys.AddRange(page["items"]!.AsArray().Select(item => (string?)item!["key"]));
+            Assert.Equal(cursor is "" ? 200 : 400, (await server.SendAsync(server.Admin, line)).Status);
+            cursor = page["cursor"] is { } next ? $"&cursor={next}" : null;
+        }
+
+        Assert.Equal(["a/l1", "a/l2", "a/l3"], keys.Order(StringComparer.Ordinal));
+
+        async Task<int> LoadAsync(string key, params string[] names)
+        {
+            var rows = new PackedWritesBuilder("cache");
+            foreach (var name in names)
+                rows.Put(Encoding.UTF8.GetBytes(name), "1"u8);
+            byte[] frame = [1, 0, 5, .. "cache"u8, 1, 0, (byte)names.Length, 0, 0, 0, .. rows.Build().Bytes.Span];
+            using var request = new HttpRequestMessage(HttpMethod.Post, "/v1/load");
+            request.Headers.Authorization = new("Bearer", key);
+            request.Content = new ByteArrayContent([.. frame, .. System.IO.Hashing.Crc32.Hash(frame)]);
+            request.Content.Headers.ContentType = new("application/vnd.graindb.writes");
+            using var response = await server.Client.SendAsync(request, TestContext.Current.CancellationToken);
+            return (int)response.StatusCode;
         }
     }
 

@@ -80,6 +80,16 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
             return;
         }
 
+        Listed(key, set, began, reached);
+        var shown = set
+            .Siblings.Where(sibling => !sibling.IsTombstone)
+            .Select(sibling => (sibling.Dot, Time: world.Now, Reached: reached));
+        _shown[key] = [.. _shown.GetValueOrDefault(key, []).Concat(shown).DistinctBy(each => (each.Dot, each.Reached))];
+    }
+
+    /// <summary>A listing must show what a read must. It repairs nothing, so it promises later reads nothing.</summary>
+    public void Listed(string key, DottedSet set, long began, Majorities reached)
+    {
         Note(key, set);
         if (profile.Sloppy || reached.IsNone || profile.Policy == ConflictPolicy.Counter)
             return;
@@ -89,8 +99,7 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
             )
         )
             CheckVisible(set, key, write.Dot, "was acknowledged by a majority");
-        var shown = _shown.TryGetValue(key, out var before) ? before : _shown[key] = [];
-        foreach (var (dot, time, stored) in shown)
+        foreach (var (dot, time, stored) in _shown.GetValueOrDefault(key, []))
         {
             if (time < began && stored.Overlaps(reached))
                 CheckVisible(set, key, dot, "was read from a majority");
@@ -105,10 +114,6 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
             )
         )
             CheckGone(set, write);
-        shown.AddRange(
-            set.Siblings.Where(sibling => !sibling.IsTombstone).Select(sibling => (sibling.Dot, world.Now, reached))
-        );
-        _shown[key] = [.. shown.DistinctBy(each => (each.Dot, each.Reached))];
     }
 
     /// <summary>Everything has come to rest.</summary>

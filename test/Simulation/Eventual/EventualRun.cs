@@ -26,7 +26,14 @@ internal sealed record EventualRunResult(
     int LostJournals,
     bool HadAbsences,
     int Collections
-);
+)
+{
+    /// <summary>Listings that were read to their end.</summary>
+    public int Listings { get; init; }
+
+    /// <summary>Rows whose loads were acknowledged.</summary>
+    public int LoadedRows { get; init; }
+}
 
 /// <summary>
 /// One run: clients work while things break; then everything is mended, and all replicas have to become equal; then
@@ -74,11 +81,20 @@ internal static class EventualRun
         var late = new LateAttempts(cluster, racesLimits);
         var clients = Enumerable.Range(1, 4).Select(NewClient).ToList();
         clients.ForEach(client => client.Process.Start(client.RunAsync));
+
+        // It changes a run, so tests that name a seed leave it out.
+        var bulk =
+            profile.IsByChance && isTiny != false ? new BulkClient(cluster, history, new(cluster, "bulk")) : null;
+        bulk?.Start();
         var course = new EventualScenarios(cluster, keyspace, history, NewClient(0));
         course.Run();
         cluster.Mend();
         var rests = cluster.Until(
-            () => clients.TrueForAll(client => client.IsDone) && keyspace.Wake() && keyspace.IsAtRest,
+            () =>
+                clients.TrueForAll(client => client.IsDone)
+                && bulk?.IsDone != false
+                && keyspace.Wake()
+                && keyspace.IsAtRest,
             SimulatedCluster.EndsWithin
         );
         cluster.Expect(rests, $"the mended replicas do not become equal in time: {keyspace}");
@@ -96,7 +112,11 @@ internal static class EventualRun
             course.LostJournals,
             profile.HasAbsences,
             logged[LoggedForgotten].Count()
-        );
+        )
+        {
+            Listings = bulk?.Listings ?? 0,
+            LoadedRows = bulk?.LoadedRows ?? 0,
+        };
 
         EventualClient NewClient(int number) => new(cluster, history, new(cluster, $"client{number}"), late);
     }

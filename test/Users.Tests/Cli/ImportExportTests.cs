@@ -163,7 +163,7 @@ public sealed class ImportExportTests(CliCluster fixture) : IDisposable
         var path = Path.Combine(_directory.Path, "kept.csv");
         await File.WriteAllTextAsync(path, "previous", Token);
 
-        await _user.FailsAsync(3, "unsupported_for_family", "export", path, "-k", "carts");
+        await _user.FailsAsync(3, "invalid_request", "export", path, "--as-of", "never");
 
         Assert.Equal(
             "previous",

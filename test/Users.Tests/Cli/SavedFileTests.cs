@@ -148,7 +148,7 @@ public sealed class SavedFileTests
         var rows = texts.Select(text => new Row(text, (Blob)text, ExpiresAt: null)).ToList();
         using var file = new MemoryStream();
 
-        using (var csv = new CsvExport(file, delimiter))
+        using (var csv = new CsvExport(file, delimiter, isEventual: false))
             rows.ForEach(csv.Write);
 
         Assert.Equal(

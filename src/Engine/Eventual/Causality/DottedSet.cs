@@ -42,11 +42,40 @@ internal sealed class DottedSet : IEquatable<DottedSet>
     public bool IsEmpty => Context.Count == 0;
 
     /// <summary>The largest timestamp of a sibling; zero if there is none.</summary>
-    public Timestamp NewestTimestamp =>
-        _siblings.Aggregate(Timestamp.Zero, (newest, sibling) => Timestamp.Later(newest, sibling.Timestamp));
+    public Timestamp NewestTimestamp
+    {
+        get
+        {
+            var newest = Timestamp.Zero;
+            foreach (var sibling in _siblings)
+                newest = Timestamp.Later(newest, sibling.Timestamp);
+            return newest;
+        }
+    }
 
     /// <summary>The number of bytes of all values.</summary>
-    public long StoredBytes => _siblings.Sum(sibling => (long)sibling.Stored.Length);
+    public long StoredBytes
+    {
+        get
+        {
+            var bytes = 0L;
+            foreach (var sibling in _siblings)
+                bytes += sibling.Stored.Length;
+            return bytes;
+        }
+    }
+
+    /// <summary>Whether a reader finds the key at this time.</summary>
+    public bool IsVisibleAt(Timestamp now)
+    {
+        foreach (var sibling in _siblings)
+        {
+            if (sibling.IsVisibleAt(now))
+                return true;
+        }
+
+        return false;
+    }
 
     /// <summary>Creates a state from its parts.</summary>
     /// <exception cref="InvalidDataException">
@@ -68,8 +97,15 @@ internal sealed class DottedSet : IEquatable<DottedSet>
     /// <summary>Whether merging the other state would change nothing.</summary>
     public bool Covers(DottedSet other)
     {
-        return Context.Covers(other.Context)
-            && Array.TrueForAll(_siblings, sibling => other.Has(sibling.Dot) || !other.Context.Covers(sibling.Dot));
+        if (!Context.Covers(other.Context))
+            return false;
+        foreach (var sibling in _siblings)
+        {
+            if (!other.Has(sibling.Dot) && other.Context.Covers(sibling.Dot))
+                return false;
+        }
+
+        return true;
     }
 
     /// <summary>
@@ -122,6 +158,8 @@ internal sealed class DottedSet : IEquatable<DottedSet>
         var known = Context.Join(seen);
         if (known.Covers(sibling.Dot))
             throw new InvalidOperationException($"dot {sibling.Dot} was already used: {known}");
+        if (_siblings.Length == 0)
+            return new(known.With(sibling.Dot), [sibling]);
         Sibling[] standing = [.. _siblings.Where(present => !seen.Covers(present.Dot)), sibling];
         Array.Sort(standing, static (left, right) => left.Dot.CompareTo(right.Dot));
         return new(known.With(sibling.Dot), standing);

@@ -48,7 +48,13 @@ internal sealed class VersionVector : IEquatable<VersionVector>
     /// <summary>Whether this set contains the other one.</summary>
     public bool Covers(VersionVector other)
     {
-        return Array.TrueForAll(other._entries, Covers);
+        foreach (var dot in other._entries)
+        {
+            if (!Covers(dot))
+                return false;
+        }
+
+        return true;
     }
 
     /// <summary>Adds a dot, and with it all earlier dots of its actor.</summary>
@@ -66,7 +72,7 @@ internal sealed class VersionVector : IEquatable<VersionVector>
             return new(raised);
         }
 
-        return new([.. _entries[..~index], dot, .. _entries[~index..]]);
+        return new([.. _entries.AsSpan(..~index), dot, .. _entries.AsSpan(~index..)]);
     }
 
     /// <summary>Returns the union of both sets.</summary>

@@ -101,13 +101,16 @@ internal static class WriteEvaluator
             : write.ExpiresAt;
         var sibling = new Sibling(at.Dot, at.Timestamp, delete, expires, delete ? default : StoredBytes(write));
         var set = current.Write(seen, sibling);
-        List<Sibling> superseded = [.. current.Siblings.Where(present => !set.Siblings.Contains(present))];
+
+        // Replacing a single value is no conflict.
+        Sibling[] superseded =
+            current.Siblings.Count > 1 ? [.. current.Siblings.Where(present => !set.Siblings.Contains(present))] : [];
         if (set.Siblings.Count > EventualLimits.MaxSiblings || set.StoredBytes > EventualLimits.MaxSiblingBytes)
             set = set.Keep(present => !present.IsExpiredAt(now)); // expired values must not count towards the limits
         result = new(
             set,
             sibling,
-            superseded.Count > 1
+            superseded.Length > 1
                 ? [ConflictRules.Record(write.Key, ConflictResolution.Writer, at.Dot, superseded, at.Timestamp)]
                 : []
         );

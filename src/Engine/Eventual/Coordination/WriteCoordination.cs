@@ -22,6 +22,10 @@ namespace GrainDb.Engine.Eventual;
 /// <para>
 /// At level local the state goes to all regions too, but the answer depends only on the replicas of this one.
 /// </para>
+/// <para>
+/// The puts of a load take these steps together, with one flush and one message for each replica. They leave no hints,
+/// because a comparison brings a replica many keys faster than hints do.
+/// </para>
 /// </summary>
 internal sealed class WriteCoordination
 {
@@ -100,10 +104,12 @@ internal sealed class WriteCoordination
     /// null for none.
     /// </param>
     /// <param name="patience">How long to wait for the level, including what must be asked first.</param>
+    /// <param name="further">See <see cref="CoordinateWrite.Further"/>.</param>
     public async Task<EventualWriteResult> RunAsync(
         EventualWrite write,
         IdempotencyStamp? idempotency,
-        TimeSpan patience
+        TimeSpan patience,
+        EventualWrite[]? further = null
     )
     {
         if (!_configuration.Contains(_replica.Id))
@@ -118,13 +124,19 @@ internal sealed class WriteCoordination
                 )
             );
         var started = _time.GetTimestamp();
-        if (await PrepareAsync(write, idempotency, started, patience) is { } unheard)
+        EventualWrite[]? puts = further is null ? null : [write, .. further];
+        var unheard = puts is null
+            ? await PrepareAsync(write, idempotency, started, patience)
+            : await PrepareLoadAsync(puts, started, patience);
+        if (unheard is not null)
             return EventualWriteResult.Failed(unheard) with { Coordinator = _node, Partition = _replica.Partition };
         var peersFull =
             _replica.Peers.IsAnyFull && write.Kind != EventualWriteKind.Delete
                 ? await CheckPeersAsync(Left(started, patience) / 2)
                 : null;
-        var local = await _replica.WriteAsync(write, _configuration.Version, idempotency, peersFull);
+        var local = puts is null
+            ? await _replica.WriteAsync(write, _configuration.Version, idempotency, peersFull)
+            : await _replica.LoadAsync(puts, _configuration.Version, peersFull);
         if (local.Failure is { } failure)
             return EventualWriteResult.Failed(failure) with { Coordinator = _node, Partition = _replica.Partition };
         return await SpreadAsync(write, local, Left(started, patience));
@@ -170,6 +182,17 @@ internal sealed class WriteCoordination
             failure = await inquiry.CatchUpAsync(write, Left(started, patience) / 2);
         Ended = inquiry.Ended;
         return failure;
+    }
+
+    private async Task<Failure?> PrepareLoadAsync(EventualWrite[] puts, long started, TimeSpan patience)
+    {
+        foreach (var put in await _replica.FetchAsync(() => Array.FindAll(puts, _replica.LacksWhatGoes)))
+        {
+            if (await PrepareAsync(put, idempotency: null, started, patience) is { } failure)
+                return failure;
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -250,20 +273,25 @@ internal sealed class WriteCoordination
         Decide();
         if (local.State.IsEmpty)
             return;
-        var state = new KeyState(write.Key, local.State);
-        Ended = Task.WhenAll([Ended, .. others.Select(replica => SpreadAsync(replica, state, local))]);
+        var states = local.Loaded ?? [new KeyState(write.Key, local.State)];
+        Ended = Task.WhenAll([Ended, .. others.Select(replica => SpreadAsync(replica, states, local))]);
     }
 
-    private async Task SpreadAsync(ReplicaDescriptor to, KeyState state, LocalWrite local)
+    private async Task SpreadAsync(ReplicaDescriptor to, KeyState[] states, LocalWrite local)
     {
-        var reply = await SendAsync(to, state, local.Epoch, local.Request);
+        var reply = await SendAsync(to, states, local.Epoch, local.Request);
         Note(to, reply);
         var counts = _counted.Contains(to.Id);
         if (reply != EventualReply.Ok)
+        {
+            if (local.Loaded is not null)
+                _transport.NoteMissed(_replica.Partition, to);
             await Task.WhenAll(
-                HintAsync(to, state, local.Epoch),
-                counts ? RepeatAsync(to, state, local) : Task.CompletedTask
+                local.Loaded is null ? HintAsync(to, states[0], local.Epoch) : Task.CompletedTask,
+                counts ? RepeatAsync(to, states, local) : Task.CompletedTask
             );
+        }
+
         lock (_gate)
             _open -= counts ? 1 : 0;
         Decide();
@@ -273,12 +301,15 @@ internal sealed class WriteCoordination
     /// Repeats the state while the caller waits and the replica's node is up, because the level may lack only this
     /// replica. If there is a newer configuration, it repeats nothing with this one.
     /// </summary>
-    private async Task RepeatAsync(ReplicaDescriptor to, KeyState state, LocalWrite local)
+    private async Task RepeatAsync(ReplicaDescriptor to, KeyState[] states, LocalWrite local)
     {
         while (!_decided.Task.IsCompleted && !IsOutdated && _transport.IsReachable(to.Node))
         {
             await Task.Delay(RepeatPause, _time);
-            if (_decided.Task.IsCompleted || await SendAsync(to, state, local.Epoch, local.Request) != EventualReply.Ok)
+            if (
+                _decided.Task.IsCompleted
+                || await SendAsync(to, states, local.Epoch, local.Request) != EventualReply.Ok
+            )
                 continue;
             Note(to, EventualReply.Ok);
             return;
@@ -287,7 +318,7 @@ internal sealed class WriteCoordination
 
     private async Task<EventualReply> SendAsync(
         ReplicaDescriptor to,
-        KeyState state,
+        KeyState[] states,
         long epoch,
         RequestResult? request
     )
@@ -298,7 +329,7 @@ internal sealed class WriteCoordination
                 ? await _transport.MergeAsync(
                     _replica.Partition,
                     to,
-                    new MergeRequest(to.Id, _configuration.Version, epoch, [state])
+                    new MergeRequest(to.Id, _configuration.Version, epoch, states)
                     {
                         Requests = request is null ? [] : [request],
                     }
@@ -317,11 +348,13 @@ internal sealed class WriteCoordination
             if (answer.Outcome != EventualOutcome.OldEpoch)
                 return EventualReply.Error;
 
-            // Tombstones were collected since the state was read. Read it again, without the collected ones.
-            var now = await _replica.ReadAsync(new StateRequest(_replica.Id, _configuration.Version, state.Key));
-            if (now.Outcome != EventualOutcome.Done || now.State.IsEmpty)
+            // Tombstones were collected since the states were read. Read them again, without the collected ones.
+            var keys = Array.ConvertAll(states, state => state.Key);
+            var again = new StatesRequest(_replica.Id, _configuration.Version, keys, MaxBytes: int.MaxValue);
+            var now = await _replica.FetchAsync(() => _replica.GetStates(again));
+            if (now.Outcome != EventualOutcome.Done || Array.Exists(now.Items, item => item.State.IsEmpty))
                 return EventualReply.Error;
-            (state, epoch) = (state with { State = now.State }, now.Epoch);
+            (states, epoch) = (now.Items, now.Epoch);
         }
 
         return EventualReply.Error;

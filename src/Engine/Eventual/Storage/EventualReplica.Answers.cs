@@ -52,16 +52,44 @@ internal sealed partial class EventualReplica
                 batch => Write(batch, write, configuration, idempotency, peersFull),
                 exception => Failed(Refused(exception))
             ),
-            refusal =>
-                Failed(
-                    refusal.IsFull
-                        ? Failure.NotApplied(ErrorCode.Overloaded, refusal.Reason) with
-                        {
-                            RetryAfter = OverloadedRetry,
-                        }
-                        : Failure.NotApplied(ErrorCode.Unavailable, refusal.Reason)
-                )
+            Failed
         );
+    }
+
+    /// <summary>
+    /// Does what <see cref="WriteAsync"/> does for the puts of a load, in one operation of the log. If one of them is
+    /// refused, the earlier ones stay, so the outcome is unknown. Comparisons spread those.
+    /// </summary>
+    public Task<LocalWrite> LoadAsync(EventualWrite[] puts, long configuration, Failure? peersFull)
+    {
+        var states = new List<KeyState>(puts.Length);
+        var isCutShort = false;
+        return _commits.RunAsync<LocalWrite>(
+            new(puts.Sum(put => put.Key.Length + put.Value.Length), WriteAll, exception =>
+                isCutShort ? Partly(exception.Message) : Failed(Refused(exception))
+            ),
+            Failed
+        );
+
+        LocalWrite WriteAll(ReplicaBatch batch)
+        {
+            LocalWrite? local = null;
+            foreach (var put in puts)
+            {
+                local = Write(batch, put, configuration, idempotency: null, peersFull);
+                if (local.Failure is { } failure)
+                    return isCutShort ? Partly(failure.Detail) : local;
+                states.Add(new(put.Key, local.State));
+                isCutShort = states.Count < puts.Length;
+            }
+
+            return local! with
+            {
+                Loaded = [.. states],
+            };
+        }
+
+        static LocalWrite Partly(string why) => Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, why));
     }
 
     /// <summary>
@@ -69,21 +97,10 @@ internal sealed partial class EventualReplica
     /// </summary>
     public Task<MergeAnswer> MergeAsync(MergeRequest request)
     {
-        Queue<(ReadOnlyMemory<byte> Key, DottedSet State)> items;
+        Queue<SentState> items;
         try
         {
-            // One record is enough for a key that several writes in one message changed.
-            items = new(
-                request.Items is [var only]
-                    ? [(only.Key, DottedSetCodec.Decode(only.State))]
-                    : request
-                        .Items.GroupBy(
-                            item => item.Key,
-                            item => DottedSetCodec.Decode(item.State),
-                            KeyComparer.Instance
-                        )
-                        .Select(same => (same.Key, same.Aggregate((merged, next) => merged.Merge(next))))
-            );
+            items = new(Decode(request.Items));
         }
         catch (InvalidDataException exception)
         {
@@ -310,7 +327,7 @@ internal sealed partial class EventualReplica
         }
     }
 
-    /// <summary>A page of all states, for a backup.</summary>
+    /// <summary>A page of all states, or of those of some keys. It has tombstones and expired values too.</summary>
     public StatesPage Export(StatesExport request)
     {
         var standing = Standing;
@@ -320,15 +337,17 @@ internal sealed partial class EventualReplica
                 return StatesPage.Refused;
             var items = new List<KeyState>();
             var bytes = 0;
-            foreach (var (key, stored) in _store.After(request.After))
+            var isLast = true;
+            foreach (var (key, stored) in request.Keys is { } keys ? _store.FindAll(keys) : _store.After(request.After))
             {
-                if (bytes >= VersionBlock.TargetBytes)
-                    return new([.. items], IsLast: false, !standing.NeedsRepair);
+                isLast = bytes < VersionBlock.TargetBytes && (request.MaxKeys == 0 || items.Count < request.MaxKeys);
+                if (!isLast)
+                    break;
                 items.Add(new(key, stored.Encoded));
                 bytes += key.Length + stored.Encoded.Length;
             }
 
-            return new([.. items], IsLast: true, !standing.NeedsRepair);
+            return new([.. items], isLast, !standing.NeedsRepair) { Epoch = standing.Epoch, Floor = Standing.Floor };
         }
         catch (Exception exception) when (IsUnreadable(exception))
         {
@@ -516,7 +535,7 @@ internal sealed partial class EventualReplica
         foreach (var conflict in result.Conflicts)
             batch.Note(conflict);
         AdoptIn(batch, configuration);
-        var existed = current.Siblings.Any(sibling => sibling.IsVisibleAt(now));
+        var existed = current.IsVisibleAt(now);
         var context = CausalContext.Of(Options.Policy, result.Set, write.Key.Span).Encode();
         var request = idempotency is null
             ? null
@@ -590,11 +609,23 @@ internal sealed partial class EventualReplica
     private Dot NextDot(ReplicaBatch batch, DottedSet current) =>
         new(Options.Actor, EventualFaults.CounterPerKey ? current.Context[Options.Actor] + 1 : batch.Next.Value);
 
-    private MergeAnswer Merge(
-        ReplicaBatch batch,
-        MergeRequest request,
-        Queue<(ReadOnlyMemory<byte> Key, DottedSet State)> items
-    )
+    /// <summary>Returns each key once, because one record is enough for several writes of a key.</summary>
+    private static IEnumerable<SentState> Decode(KeyState[] items)
+    {
+        if (items is [var only])
+            return [new(only.Key, DottedSetCodec.Decode(only.State), only.State)];
+        var byKey = new OrderedDictionary<ReadOnlyMemory<byte>, SentState>(items.Length, KeyComparer.Instance);
+        foreach (var (key, encoded) in items)
+        {
+            var state = DottedSetCodec.Decode(encoded);
+            if (!byKey.TryAdd(key, new(key, state, encoded)))
+                byKey[key] = new(key, byKey[key].State.Merge(state), Encoded: default);
+        }
+
+        return byKey.Values;
+    }
+
+    private MergeAnswer Merge(ReplicaBatch batch, MergeRequest request, Queue<SentState> items)
     {
         var standing = batch.Standing;
         var outcome = Check(standing, request.Replica, request.Configuration);
@@ -608,7 +639,7 @@ internal sealed partial class EventualReplica
             return Answer(EventualOutcome.OldEpoch, $"states of epoch {request.Epoch} are not taken any more");
         while (items.TryDequeue(out var item))
         {
-            if (MergeOne(batch, item.Key, item.State) is { } problem)
+            if (MergeOne(batch, item) is { } problem)
                 return Answer(EventualOutcome.Unable, problem);
             if (items.Count > 0 && batch.IsFull)
                 return Unfinished;
@@ -624,8 +655,10 @@ internal sealed partial class EventualReplica
         };
     }
 
-    private string? MergeOne(ReplicaBatch batch, ReadOnlyMemory<byte> key, DottedSet state)
+    private string? MergeOne(ReplicaBatch batch, SentState sent)
     {
+        var (key, state, encoded) = sent;
+
         // Moves the clock if the sender's is credible. The state is merged in any case: causality does not depend on
         // clocks.
         _clock.TryReceive(state.NewestTimestamp);
@@ -643,7 +676,7 @@ internal sealed partial class EventualReplica
             state,
             out var losers
         );
-        if (!batch.TrySet(key, merged))
+        if (!batch.TrySet(key, merged, ReferenceEquals(merged, state) ? encoded : default))
             return "the values of the key do not fit a record of the log";
         if (losers.Count > 0)
             batch.Note(
@@ -730,6 +763,19 @@ internal sealed partial class EventualReplica
     private static LocalWrite Failed(Failure failure) =>
         new(failure, default, default, default, Existed: false, Epoch: 0);
 
+    private static LocalWrite Failed(Refusal refusal) =>
+        Failed(
+            refusal.IsFull
+                ? Failure.NotApplied(ErrorCode.Overloaded, refusal.Reason) with
+                {
+                    RetryAfter = OverloadedRetry,
+                }
+                : Failure.NotApplied(ErrorCode.Unavailable, refusal.Reason)
+        );
+
     private MergeAnswer Answer(EventualOutcome outcome, string detail) =>
         new(outcome, detail) { Memory = Options.Memory.Level };
+
+    /// <summary>A state that another replica has sent, with its bytes unless it was merged from several.</summary>
+    private readonly record struct SentState(ReadOnlyMemory<byte> Key, DottedSet State, ReadOnlyMemory<byte> Encoded);
 }

@@ -65,6 +65,10 @@ internal sealed partial class EventualReplica : IRunOwner
     internal ValueTask<T> FetchAsync<T>(Func<T> read) =>
         HasRuns ? new(Options.Runs!.Fetches.RunAsync(read)) : new(read());
 
+    /// <summary>Reads a page in the lane, because many more usually follow.</summary>
+    internal ValueTask<StatesPage> ExportAsync(StatesExport request) =>
+        Options.Runs?.Lane is { } lane ? new(lane.RunAsync(() => Export(request))) : FetchAsync(() => Export(request));
+
     internal ValueTask<StateAnswer> ReadAsync(StateRequest request) => FetchAsync(() => Read(request));
 
     internal ValueTask<bool> LacksWhatGoesAsync(EventualWrite write) =>

@@ -31,14 +31,39 @@ internal sealed partial class EventualStore
     /// <summary>The keys of a leaf after <paramref name="after"/>, in order, as they were at one moment.</summary>
     public IEnumerable<KeyedState> Leaf(int index, ReadOnlyMemory<byte>? after) => Leaf(index, after, onHash: null);
 
-    /// <summary>The keys after a key, in <see cref="Order"/>; all keys if it is empty.</summary>
+    /// <summary>Those of some keys that have a state.</summary>
+    public IEnumerable<KeyedState> FindAll(ReadOnlyMemory<byte>[] keys)
+    {
+        foreach (var key in keys)
+        {
+            if (Find(key) is { } stored)
+                yield return new(key, stored);
+        }
+    }
+
+    /// <summary>
+    /// The keys after a key, in <see cref="Order"/>; all keys if it is empty. It reads past the cache. Each state is at
+    /// least as new as the beginning of the walk.
+    /// </summary>
     public IEnumerable<KeyedState> After(ReadOnlyMemory<byte> key)
     {
+        StateTable table;
+        StateTable? frozen;
+        StoreView? view;
+        lock (gate)
+            (table, frozen, view) = (Table, _frozen, OpenRuns());
+
+        var after = key.IsEmpty ? default(ReadOnlyMemory<byte>?) : key;
         var first = key.IsEmpty ? 0 : StateTable.LeafOf(key);
-        return Leaf(first, key)
-            .Concat(
-                Enumerable.Range(first + 1, MerkleTree.Leaves - first - 1).SelectMany(leaf => Leaf(leaf, after: null))
-            );
+        using (view)
+        {
+            var inRuns = view is null ? null : LeavesOfRuns(view, first..MerkleTree.Leaves, after, ReadMode.PastCache);
+            foreach (var pair in Overlay(InTables(table, frozen, after, static _ => true), inRuns, Order))
+            {
+                if (!pair.Value.IsForgotten)
+                    yield return pair;
+            }
+        }
     }
 
     /// <summary>Whether a leaf of the tree matches its states.</summary>
@@ -73,33 +98,12 @@ internal sealed partial class EventualStore
         var first = after is { } start ? StateTable.LeafOf(start) : 0;
         using (view)
         {
-            foreach (var pair in Overlay(InTables(), view is null ? null : InRuns(view), Order))
+            var inTables = InTables(table, frozen, after, pair => Passes(pair.Value.DeadFrom));
+            foreach (var pair in Overlay(inTables, view is null ? null : InRuns(view), Order))
                 yield return pair;
         }
 
         bool Passes(Timestamp deadFrom) => deadFrom != Timestamp.Max && deadFrom <= notAfter;
-
-        IEnumerable<KeyedState> InTables()
-        {
-            for (var leaf = first; leaf < MerkleTree.Leaves; leaf++)
-            {
-                List<KeyedState> dead;
-                lock (gate)
-                {
-                    while (leaf < MerkleTree.Leaves - 1 && !table.HasKeysIn(leaf) && frozen?.HasKeysIn(leaf) != true)
-                        leaf++;
-                    var from = leaf == first ? after : null;
-                    dead =
-                    [
-                        .. Overlay(table.Leaf(leaf, from), frozen?.Leaf(leaf, from))
-                            .Where(pair => Passes(pair.Value.DeadFrom)),
-                    ];
-                }
-
-                foreach (var pair in dead)
-                    yield return pair;
-            }
-        }
 
         IEnumerable<KeyedState> InRuns(StoreView runs)
         {
@@ -285,6 +289,31 @@ internal sealed partial class EventualStore
 
     private StoredKey? FindInTables(ReadOnlyMemory<byte> key) => Table.Find(key) ?? _frozen?.Find(key);
 
+    /// <summary>The wanted keys of two tables after a key, in <see cref="Order"/>.</summary>
+    private IEnumerable<KeyedState> InTables(
+        StateTable table,
+        StateTable? frozen,
+        ReadOnlyMemory<byte>? after,
+        Func<KeyedState, bool> isWanted
+    )
+    {
+        var first = after is { } start ? StateTable.LeafOf(start) : 0;
+        for (var leaf = first; leaf < MerkleTree.Leaves; leaf++)
+        {
+            List<KeyedState> found;
+            lock (gate)
+            {
+                while (leaf < MerkleTree.Leaves - 1 && !table.HasKeysIn(leaf) && frozen?.HasKeysIn(leaf) != true)
+                    leaf++;
+                var from = leaf == first ? after : null;
+                found = [.. Overlay(table.Leaf(leaf, from), frozen?.Leaf(leaf, from)).Where(isWanted)];
+            }
+
+            foreach (var pair in found)
+                yield return pair;
+        }
+    }
+
     private IEnumerable<KeyedState> Leaf(int index, ReadOnlyMemory<byte>? after, Action<ulong>? onHash)
     {
         List<KeyedState> inMemory;
@@ -298,7 +327,8 @@ internal sealed partial class EventualStore
 
         using (view)
         {
-            foreach (var pair in Overlay(inMemory, view is null ? null : LeafOfRuns(view, index, after)))
+            var inRuns = view is null ? null : LeavesOfRuns(view, index..(index + 1), after, ReadMode.ThroughCache);
+            foreach (var pair in Overlay(inMemory, inRuns))
             {
                 if (!pair.Value.IsForgotten)
                     yield return pair;
@@ -306,12 +336,17 @@ internal sealed partial class EventualStore
         }
     }
 
-    private static IEnumerable<KeyedState> LeafOfRuns(StoreView view, int index, ReadOnlyMemory<byte>? after)
+    private static IEnumerable<KeyedState> LeavesOfRuns(
+        StoreView view,
+        Range leaves,
+        ReadOnlyMemory<byte>? after,
+        ReadMode mode
+    )
     {
-        using var cursor = view.NewWalk(ReadMode.ThroughCache);
-        var end = StateRows.KeyOf(index + 1, []);
+        using var cursor = view.NewWalk(mode);
+        var end = StateRows.KeyOf(leaves.End.Value, []);
         cursor.Seek(
-            StateRows.KeyOf(index, after.GetValueOrDefault().Span),
+            StateRows.KeyOf(leaves.Start.Value, after.GetValueOrDefault().Span),
             after is null ? Timestamp.Max : Timestamp.Zero
         );
         for (; cursor.IsBefore(end); cursor.NextKey())

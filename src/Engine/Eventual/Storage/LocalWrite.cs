@@ -22,6 +22,9 @@ internal sealed record LocalWrite(
     /// <summary>What the writer has seen.</summary>
     public ReadOnlyMemory<byte> Context { get; init; }
 
+    /// <summary>In a load: the states of all its keys. The other members are those of its last put.</summary>
+    public KeyState[]? Loaded { get; init; }
+
     /// <summary>The stored result of a write with an idempotency key; null for others.</summary>
     public RequestResult? Request { get; init; }
 

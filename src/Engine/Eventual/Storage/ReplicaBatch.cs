@@ -60,10 +60,13 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     public byte[] EncodedOf(ReadOnlyMemory<byte> key) => _changed[key]!.Encoded;
 
     /// <summary>Replaces the state of a key; its record is at <see cref="Next"/>.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="set">Its new state.</param>
+    /// <param name="encoded">The bytes of that state, if the caller has them.</param>
     /// <returns>False: it does not fit a record. Nothing was changed.</returns>
-    public bool TrySet(ReadOnlyMemory<byte> key, DottedSet set)
+    public bool TrySet(ReadOnlyMemory<byte> key, DottedSet set, ReadOnlyMemory<byte> encoded = default)
     {
-        var state = DottedSetCodec.Encode(set);
+        var state = encoded.IsEmpty ? DottedSetCodec.Encode(set) : encoded.ToArray();
         if (state.Length + key.Length + Mvcc.Varint.MaxBytes > WalRecordCodec.MaxPayloadBytes)
             return false;
         if (!_before.ContainsKey(key))

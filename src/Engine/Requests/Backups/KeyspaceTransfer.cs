@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Partitions;
 using GrainDb.Engine.Records;
@@ -20,6 +21,7 @@ internal sealed class KeyspaceTransfer(
     RangeRouter router,
     EventualPartitions partitions,
     EventualTransport transport,
+    PartitionReader reader,
     TimeProvider time
 )
 {
@@ -190,12 +192,20 @@ internal sealed class KeyspaceTransfer(
             ReadOnlyMemory<byte> after = default;
             do
             {
-                (var rows, after) = PartitionPages.Merge(
-                    map.Keyspace.Conflict,
-                    await progress.RetryAsync(() => ReadReplicasAsync(range, after, ofAll))
-                );
-                yield return new() { Versions = VersionBlock.Encode(rows) };
+                var page = await progress.RetryAsync(() => ReadReplicasAsync(range, after, ofAll));
+                yield return new() { Versions = VersionBlock.Encode([.. ToVersions(page)]) };
+                after = page.Next;
             } while (!after.IsEmpty);
+        }
+    }
+
+    /// <summary>A backup keeps each state as the value of a version.</summary>
+    private static IEnumerable<MvccRow> ToVersions(MergedPage page)
+    {
+        foreach (var (key, state) in page.States)
+        {
+            if (DottedSetCodec.Decode(state) is { Siblings.Count: > 0 } set)
+                yield return new(key, new(set.NewestTimestamp, IsTombstone: false, Timestamp.Zero, state));
         }
     }
 
@@ -226,36 +236,28 @@ internal sealed class KeyspaceTransfer(
         return [.. (answers ?? []).Select(each => each.Answer)];
     }
 
-    private async Task<StatesPage[]> ReadReplicasAsync(RangeDescriptor range, ReadOnlyMemory<byte> after, bool ofAll)
+    private async Task<MergedPage> ReadReplicasAsync(RangeDescriptor range, ReadOnlyMemory<byte> after, bool ofAll)
     {
-        var configuration = partitions.Find(range.Id)?.Configuration ?? throw Deleted(range.Keyspace);
-        var requests = configuration.All.Select(async replica =>
-            (
-                replica.Id,
-                Page: await transport.ExportAsync(range.Id, replica, new(replica.Id, configuration.Version, after))
-                    ?? StatesPage.Refused
-            )
-        );
+        var partition = partitions.Find(range.Id) ?? throw Deleted(range.Keyspace);
+        var configuration = partition.Configuration;
         var needed = configuration
             .Members.Where(replica => ofAll && !catalog.Current!.Lost.Contains(replica.Node))
             .ToList();
-        return await QuorumAnswers.CollectAsync(requests, AreEnough, time) is { } answers
-                ? [.. answers.Select(answer => answer.Page)]
-            : ofAll
-                ? throw BackupFailures.Of(
-                    ErrorCode.Unavailable,
-                    $"partition {range.Id} of keyspace '{range.Keyspace}': "
-                        + "a replica does not answer, and a restore of everything needs all nodes"
-                )
-            : throw NoQuorum(range);
+        var request = new StatesExport(Replica: default, Configuration: 0, after);
+        if (await reader.TryReadAsync(partition, configuration, request, AreEnough, awaitsOthers: true) is { } page)
+            return page;
+        throw ofAll
+            ? BackupFailures.Of(
+                ErrorCode.Unavailable,
+                $"partition {range.Id} of keyspace '{range.Keyspace}': "
+                    + "a replica does not answer, and a restore of everything needs all nodes"
+            )
+            : NoQuorum(range);
 
-        bool AreEnough((Guid Id, StatesPage Page)[] some)
-        {
-            var counting = some.Where(answer => answer.Page.Counts).Select(answer => answer.Id).ToHashSet();
-            return HasHeardEnough(range, configuration, some.Length)
-                && PartitionPages.IsQuorum(configuration, counting.Contains)
-                && needed.TrueForAll(replica => counting.Contains(replica.Id));
-        }
+        bool AreEnough(Predicate<Guid> counts, int endedCalls) =>
+            HasHeardEnough(range, configuration, endedCalls)
+            && PartitionPages.IsQuorum(configuration, counts)
+            && needed.TrueForAll(replica => counts(replica.Id));
     }
 
     /// <summary>

@@ -28,8 +28,8 @@ internal readonly record struct KeyRoute(
             ? null
             : Failure.NotApplied(
                 ErrorCode.UnsupportedForFamily,
-                $"keyspace '{map.Keyspace.Name}' is eventual: it offers single keys, and no scans, "
-                    + "history, snapshots, transactions or change feeds"
+                $"keyspace '{map.Keyspace.Name}' is eventual: it has no scans, history, snapshots, transactions or "
+                    + "change feeds. To see its keys, list them: /v1/list, ListAsync in C#, or graindb export"
             );
 
     public static Failure NoKeyspace(string keyspace) =>

@@ -40,7 +40,7 @@ internal sealed class EventualAnswers(EventualHost host)
 
     public async Task<StatesPage> ExportAsync(RangeId partition, StatesExport request) =>
         await host.FindAsync(partition, request.Replica) is { } replica
-            ? await replica.FetchAsync(() => replica.Export(request))
+            ? await replica.ExportAsync(request)
             : StatesPage.Refused;
 
     public async Task<RoundAnswer> StepAsync(RangeId partition, RoundRequest request) =>

@@ -42,7 +42,7 @@ internal sealed class EventualCoordinator(
             };
         var (replica, found) = (own.Replica, own.Partition);
         var coordination = NewWrite(found);
-        var result = await coordination.RunAsync(request.Write, request.Idempotency, budget.Left);
+        var result = await coordination.RunAsync(request.Write, request.Idempotency, budget.Left, request.Further);
 
         // The write has its dot, so no other attempt may follow. Only its state goes to the replicas of a newer row.
         while (
@@ -62,8 +62,11 @@ internal sealed class EventualCoordinator(
             Failure = RepeatIfUnloaded(result.Failure, replica),
         };
 
-        WriteCoordination NewWrite(EventualPartition by) =>
-            new(replica, nodes.Self, transport, options, time, by.Configuration, request.Level, by.Keyspace.Sloppy);
+        WriteCoordination NewWrite(EventualPartition by)
+        {
+            var sloppy = by.Keyspace.Sloppy && request.Further is null; // a load leaves no hints
+            return new(replica, nodes.Self, transport, options, time, by.Configuration, request.Level, sloppy);
+        }
     }
 
     public async Task<EventualReadResult> ReadAsync(RangeId partition, CoordinateRead request)

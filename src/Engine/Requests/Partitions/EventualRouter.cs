@@ -44,23 +44,26 @@ internal sealed class EventualRouter(
     /// </summary>
     private static readonly TimeSpan LeastTimeToRepeat = TimeSpan.FromSeconds(1);
 
-    public async ValueTask<EventualWriteResult> WriteAsync(
+    public ValueTask<EventualWriteResult> WriteAsync(
         string keyspace,
         EventualWrite write,
         EventualLevel level,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    )
-    {
-        var fence = new WriteFence(catalog);
-        if ((KeyLimits.Check(write.Key) ?? fence.Refusal) is { } refused)
-            return EventualWriteResult.Failed(refused);
-        var request = new Request(keyspace, write.Key, level, write, idempotency);
-        var result = await RunAsync<EventualWriteResult>(request, timeout, cancellationToken);
-        clock.TryReceive(result.Version); // refused when the other clock is too far ahead
-        return fence.Confirm(result);
-    }
+    ) => WriteAsync(new(keyspace, write.Key, level, write, idempotency), timeout, cancellationToken);
+
+    /// <summary>
+    /// Has one replica coordinate puts of different keys, which are valid and lie in one partition. The result is that
+    /// of the last put, or the failure of any.
+    /// </summary>
+    public ValueTask<EventualWriteResult> WriteManyAsync(
+        string keyspace,
+        EventualWrite[] puts,
+        EventualLevel level,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => WriteAsync(new(keyspace, puts[0].Key, level, puts[0]) { Further = puts[1..] }, timeout, cancellationToken);
 
     public ValueTask<EventualReadResult> ReadAsync(
         string keyspace,
@@ -135,6 +138,41 @@ internal sealed class EventualRouter(
             : Failure.NotApplied(ErrorCode.Unavailable, $"no replica of range {partition} answered");
     }
 
+    /// <exception cref="GrainDbException">The keyspace does not exist, or is strong.</exception>
+    public async Task<KeyspaceMap> RequireKeyspaceAsync(
+        string keyspace,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        await CheckKeyspaceAsync(keyspace, timeout, cancellationToken) is { } failure
+            ? throw new GrainDbException(failure)
+            : catalog.Current!.FindActive(keyspace) ?? throw new GrainDbException(Missing(keyspace));
+
+    /// <summary>Returns the replicas that count for a level: at level local those of the serving region.</summary>
+    /// <exception cref="GrainDbException">The level cannot be met.</exception>
+    public PartitionConfiguration RequireCounted(EventualPartition partition, EventualLevel level)
+    {
+        var configuration = partition.Configuration;
+        var region = ServingRegion(partition);
+        if ((LevelFailure(level, configuration) ?? RegionFailure(configuration, region, level)) is { } refusal)
+            throw new GrainDbException(refusal);
+        return level.Kind == EventualLevelKind.Local ? configuration.Within(region) : configuration;
+    }
+
+    private async ValueTask<EventualWriteResult> WriteAsync(
+        Request request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        var fence = new WriteFence(catalog);
+        if ((KeyLimits.Check(request.Key) ?? fence.Refusal) is { } refused)
+            return EventualWriteResult.Failed(refused);
+        var result = await RunAsync<EventualWriteResult>(request, timeout, cancellationToken);
+        clock.TryReceive(result.Version); // refused when the other clock is too far ahead
+        return fence.Confirm(result);
+    }
+
     /// <summary>
     /// The loop of attempts. Each asks one replica, and another follows only if certainly nothing happened. When all
     /// candidates have refused, and time may mend one of the refusals, a newer view gives the next candidates.
@@ -206,6 +244,9 @@ internal sealed class EventualRouter(
         var stamp = route.Doubt is null ? request.Idempotency : NotAfter.OnlyLookUp(request.Idempotency!);
         object message = request.Write is { } write
             ? new CoordinateWrite(route.Version, write, request.Level, stamp, budget.LeftForCallee)
+            {
+                Further = request.Further,
+            }
             : new CoordinateRead(route.Version, request.Key, request.Level, budget.LeftForCallee);
         try
         {
@@ -331,6 +372,9 @@ internal sealed class EventualRouter(
         IdempotencyStamp? Idempotency = null
     )
     {
+        /// <inheritdoc cref="CoordinateWrite.Further"/>
+        public EventualWrite[]? Further { get; init; }
+
         public bool IsRepetition => Idempotency is { FollowsUnanswered: true };
     }
 

@@ -1,16 +1,11 @@
-using System.Text;
 using CsCheck;
-using GrainDb.Engine.Backups;
-using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
-using GrainDb.Engine.Tests.Eventual;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Transactions;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
@@ -137,34 +132,6 @@ public sealed class ExportTests
 
         Assert.Null(await last);
         Assert.True(follower.Read(read).Found);
-    }
-
-    [Fact]
-    public void Pages_of_replicas_that_differ_give_each_key_once_with_its_newest_state()
-    {
-        var (behind, ahead) = (ReplicaRig.New(), ReplicaRig.New());
-        var keys = Enumerable.Range(10, 30).Select(i => $"k{i}").ToList();
-        var contexts = keys.ConvertAll(key => ahead.Write(ReplicaRig.Put(key, "old")).Context);
-        keys[..20].ForEach(key => behind.Write(ReplicaRig.Put(key, "old")));
-        foreach (var (key, context) in keys.Zip(contexts))
-            ahead.Write(ReplicaRig.Put(key, new string('n', 20_000), context));
-
-        var (rows, pages) = (new List<MvccRow>(), 0);
-        for (ReadOnlyMemory<byte> after = default; pages == 0 || !after.IsEmpty; pages++)
-        {
-            var request = new StatesExport(ReplicaRig.Id, 1, after);
-            (var page, after) = PartitionPages.Merge(
-                ConflictPolicy.Siblings,
-                [behind.Replica.Export(request), ahead.Replica.Export(request)]
-            );
-            rows.AddRange(page);
-        }
-
-        Assert.Equal(3, pages);
-        Assert.Equal(keys, rows.Select(row => Encoding.UTF8.GetString(row.Key.Span)).Order(StringComparer.Ordinal));
-        Assert.All(rows, row =>
-            Assert.Equal(ahead.Read(Encoding.UTF8.GetString(row.Key.Span)), DottedSetCodec.Decode(row.Version.Value))
-        );
     }
 
     private static RangeExport All(RangeRig rig) =>
