@@ -104,6 +104,8 @@ spec:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: DOMAIN, value: cluster.local }
+            # .NET ignores a request for processors, and would size its threads by the whole machine. Kubernetes rounds the request up.
+            - { name: DOTNET_PROCESSOR_COUNT, valueFrom: { resourceFieldRef: { resource: requests.cpu } } }
           envFrom: # the bucket and schedule of backups.yaml, and the keys of the bucket
             - configMapRef: { name: graindb-backups, optional: true }
             - secretRef: { name: graindb-backups, optional: true }
