@@ -35,6 +35,7 @@ internal sealed class AzureCalls(BucketAddress address, Func<BlobContainerClient
             ? new((HttpStatusCode)answer.Status, code, MeaningOf(code))
             {
                 IsMissingObject = code is "BlobNotFound",
+                IsArchived = code is "BlobArchived",
                 IsThrottling = code is "ServerBusy" or "OperationTimedOut",
             }
             : null;

@@ -54,12 +54,12 @@ internal sealed class AzureStore(BucketAddress address, Func<BlobContainerClient
         var blobs = page.Values.Where(item => item.IsBlob).Select(item => item.Blob);
         return new(blobs.Select(Describe), !string.IsNullOrEmpty(page.ContinuationToken), page.ContinuationToken);
 
-        // A change of the tier keeps the ETag and the time. The tier stays Archive until a rehydration has ended.
+        // A change of the tier keeps the ETag.
         static ListedObject Describe(BlobItem blob) =>
             new(
                 blob.Name,
-                $"{blob.Properties.ContentLength} {blob.Properties.ETag}",
-                blob.Properties.AccessTier == AccessTier.Archive ? blob.Properties.LastModified : null
+                $"{blob.Properties.ContentLength} {blob.Properties.ETag} {blob.Properties.AccessTier}",
+                blob.Properties.LastModified
             );
     }
 

@@ -21,6 +21,7 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
         return code switch
         {
             "NoSuchKey" or "NoSuchUpload" => refusal with { IsMissingObject = true },
+            "InvalidObjectState" => refusal with { IsArchived = true },
             "SlowDown" => refusal with { MayPass = true, IsThrottling = true },
             "RequestTimeout" or "InternalError" => refusal with { MayPass = true },
             "NotImplemented" => refusal with { MayPass = false },
@@ -78,6 +79,7 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
             "AccessDenied" =>
                 "access is denied; check the keys and their permissions, and whether the bucket demands S3Encryption",
             "PermanentRedirect" or "AuthorizationHeaderMalformed" => "the bucket is in another region; check S3Region",
+            "InvalidObjectState" => "the object is in an archive tier; rehydrate it first, with S3's RestoreObject",
             "RequestTimeTooSkewed" => "the clocks of this machine and the store differ too much",
             "SecondLevelDomainForbidden" or "PathStyleDomainForbidden" =>
                 "the store needs the bucket in its host name; write S3Endpoint as https://{bucket}.HOST",

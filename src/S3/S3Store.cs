@@ -59,7 +59,11 @@ internal sealed class S3Store(
         var page = _calls.Run("list its backups", BucketTimes.Usual, (s3, limit) =>
             s3.ListObjectsV2Async(request, limit)
         );
-        var objects = page.S3Objects?.Select(item => new ListedObject(item.Key, $"{item.Size} {item.ETag}"));
+        var objects = page.S3Objects?.Select(item => new ListedObject(
+            item.Key,
+            $"{item.Size} {item.ETag} {item.StorageClass?.Value}",
+            item.LastModified?.ToUniversalTime()
+        ));
         return new(objects ?? [], page.IsTruncated == true, page.NextContinuationToken);
     }
 

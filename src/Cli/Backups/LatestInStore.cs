@@ -50,23 +50,27 @@ internal static class LatestInStore
     private static BackupListing List(IBackupStore store)
     {
         var (entries, damaged) = (new ConcurrentQueue<BackupEntry>(), new ConcurrentQueue<string>());
-        var files = store.List();
+        var archived = new ConcurrentQueue<StoredBackup>();
         Parallel
-            .ForEachAsync(files, new ParallelOptions { MaxDegreeOfParallelism = MaxAtOnce }, Read)
+            .ForEachAsync(store.List(), new ParallelOptions { MaxDegreeOfParallelism = MaxAtOnce }, Read)
             .GetAwaiter()
             .GetResult();
         return new(entries)
         {
             DamagedNames = [.. damaged.Order(StringComparer.Ordinal)],
-            Archived = ArchivedBackup.Among(files),
+            Archived = ArchivedBackup.Of(archived),
         };
 
         ValueTask Read(StoredBackup file, CancellationToken _)
         {
             try
             {
-                if (file.Archived is null && store.Find(file.Name) is { } found)
+                if (store.Find(file.Name) is { } found)
                     entries.Enqueue(BackupEntry.Of(found));
+            }
+            catch (BackupArchivedException)
+            {
+                archived.Enqueue(file);
             }
             catch (InvalidDataException)
             {

@@ -95,6 +95,7 @@ internal abstract class BucketCalls<TClient>(BucketAddress address, Func<TClient
         refusal switch
         {
             { IsMissingObject: true } => new FileNotFoundException(message),
+            { IsArchived: true } => new BackupArchivedException(message),
             { Status: HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized } => new UnauthorizedAccessException(
                 message
             ),

@@ -10,9 +10,9 @@ internal sealed record ObjectPage(IEnumerable<ListedObject> Objects, bool HasMor
 
 /// <summary>An object in a listing.</summary>
 /// <param name="Key">Its whole name.</param>
-/// <param name="Fingerprint">Differs if another object takes the key.</param>
-/// <param name="WrittenIfArchived">When it was written, if it lies in an archive tier; otherwise null.</param>
-internal sealed record ListedObject(string Key, string Fingerprint, DateTimeOffset? WrittenIfArchived = null);
+/// <param name="Fingerprint">See <see cref="StoredBackup"/>.</param>
+/// <param name="WrittenAt">When the store got it. A change of the tier keeps that time.</param>
+internal sealed record ListedObject(string Key, string Fingerprint, DateTimeOffset? WrittenAt);
 
 /// <summary>
 /// The backups below one prefix of a bucket, as objects <c>NAME.backup</c>. Azure calls a bucket a container, and an
@@ -39,7 +39,7 @@ internal abstract class BucketStore(BucketAddress address) : IBucketStore
         {
             return Read();
         }
-        catch (BackupStoreException)
+        catch (BackupStoreException exception) when (exception is not BackupArchivedException)
         {
             _ = Contains(name);
             return Read();
@@ -84,8 +84,9 @@ internal abstract class BucketStore(BucketAddress address) : IBucketStore
             var page = ListPage(prefix, token);
             foreach (var (key, fingerprint, written) in page.Objects)
             {
+                // An archived object without a time may continue any chain.
                 if (NameOf(key) is { } name)
-                    yield return new(name, fingerprint) { Archived = written is { } at ? new(name, at) : null };
+                    yield return new(name, fingerprint) { WrittenAt = written ?? DateTimeOffset.MaxValue };
             }
 
             if (!page.HasMore)

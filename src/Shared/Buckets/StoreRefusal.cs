@@ -13,6 +13,12 @@ internal sealed record StoreRefusal(HttpStatusCode Status, string? Code, string?
     /// <summary>The object or the upload does not exist, though the bucket does.</summary>
     public bool IsMissingObject { get; init; }
 
+    /// <summary>
+    /// The object lies in an archive tier. Only a read tells that: S3 lists a restored object with its old class, and
+    /// lists the archive tiers of Intelligent-Tiering like its others.
+    /// </summary>
+    public bool IsArchived { get; init; }
+
     /// <summary>The store is sound, and asks for fewer requests.</summary>
     public bool IsThrottling
     {

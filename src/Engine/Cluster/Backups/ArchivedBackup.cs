@@ -11,9 +11,14 @@ internal sealed record ArchivedBackup(string Name, DateTimeOffset WrittenAt)
     /// <summary>The backup's moment if its name tells it; otherwise a later time.</summary>
     public DateTimeOffset Time => BackupSchedule.TimeIn(Name) ?? WrittenAt;
 
-    /// <summary>Those of a store's files that are archived, the oldest first.</summary>
-    public static List<ArchivedBackup> Among(IEnumerable<StoredBackup> files) =>
-        [.. files.Select(file => file.Archived).OfType<ArchivedBackup>().OrderBy(backup => backup.Time)];
+    /// <summary>Describes the files that the store has refused to read for that reason, the oldest first.</summary>
+    public static List<ArchivedBackup> Of(IEnumerable<StoredBackup> refused) =>
+        [
+            .. refused
+                .Select(file => new ArchivedBackup(file.Name, file.WrittenAt))
+                .OrderBy(backup => backup.Time)
+                .ThenBy(backup => backup.Name, StringComparer.Ordinal),
+        ];
 
     /// <summary>Names the last ones of a list that is not empty.</summary>
     public static string Describe(IReadOnlyList<ArchivedBackup> backups)

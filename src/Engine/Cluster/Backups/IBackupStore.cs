@@ -13,6 +13,7 @@ internal interface IBackupStore
     /// <summary>Reads the manifest of a backup.</summary>
     /// <exception cref="FileNotFoundException">There is no such backup.</exception>
     /// <exception cref="InvalidDataException">It is damaged.</exception>
+    /// <exception cref="BackupArchivedException">It lies in an archive tier.</exception>
     BackupFile Open(string name);
 
     /// <summary>Far above the expected size, a write may fail with <see cref="UploadTooSmallException"/>.</summary>
@@ -27,11 +28,11 @@ internal interface IBackupStore
 
 /// <summary>A file that is named like a backup.</summary>
 /// <param name="Name">The backup's name.</param>
-/// <param name="Fingerprint">Differs if another file takes the name.</param>
+/// <param name="Fingerprint">Differs if another file takes the name, or the listing shows another tier.</param>
 internal sealed record StoredBackup(string Name, string Fingerprint)
 {
-    /// <summary>Set if the file lies in an archive tier, where nobody can read it.</summary>
-    public ArchivedBackup? Archived { get; init; }
+    /// <summary>When a bucket got the file. A directory leaves it out, because it archives nothing.</summary>
+    public DateTimeOffset WrittenAt { get; init; }
 }
 
 /// <summary>The bytes of a stored backup.</summary>
@@ -72,7 +73,10 @@ internal interface IBackupUpload : IDisposable
 }
 
 /// <summary>The store does not answer, or fails in a way that may affect all its files.</summary>
-internal sealed class BackupStoreException(string message) : IOException(message);
+internal class BackupStoreException(string message) : IOException(message);
+
+/// <summary>The store refuses to read a file, because it has moved that to an archive tier.</summary>
+internal sealed class BackupArchivedException(string message) : BackupStoreException(message);
 
 /// <summary>The backup has outgrown its upload. One that expects more bytes can take it.</summary>
 internal sealed class UploadTooSmallException(long bytes) : IOException("the backup has outgrown its upload")

@@ -34,14 +34,17 @@ internal sealed class StoredBackups(NodeStore nodeStore, IScheduler threads, Tim
     public Task<T> ReadAsync<T>(Func<IBackupStore, T> read, CancellationToken cancellationToken) =>
         ReadAloneAsync(store => threads.RunLongAsync(() => read(store)), cancellationToken);
 
-    /// <summary>Reads a manifest anew. Damage need not change a fingerprint, so the listing learns it here.</summary>
+    /// <summary>
+    /// Reads a manifest anew. Neither damage nor archiving need change a fingerprint, so the listing learns of them
+    /// here.
+    /// </summary>
     public BackupFile? Find(IBackupStore store, string name)
     {
         try
         {
             return store.Find(name);
         }
-        catch (InvalidDataException)
+        catch (Exception exception) when (exception is InvalidDataException or BackupArchivedException)
         {
             foreach (var file in _known.Keys.Where(file => file.Name == name))
                 _known.TryRemove(file, out _);
@@ -112,8 +115,9 @@ internal sealed class StoredBackups(NodeStore nodeStore, IScheduler threads, Tim
     {
         var stored = await ListNamesAsync(store);
         var notFound = new ConcurrentQueue<string>();
+        var archived = new ConcurrentQueue<StoredBackup>();
         var (damaged, unread) = (new ConcurrentQueue<(string Name, string Why)>(), new ConcurrentQueue<string>());
-        await ForEachAsync(stored.Where(file => file.Archived is null && !_known.ContainsKey(file)), file =>
+        await ForEachAsync(stored.Where(file => !_known.ContainsKey(file)), file =>
         {
             try
             {
@@ -128,6 +132,10 @@ internal sealed class StoredBackups(NodeStore nodeStore, IScheduler threads, Tim
             catch (InvalidDataException exception)
             {
                 damaged.Enqueue((file.Name, exception.Message));
+            }
+            catch (BackupArchivedException)
+            {
+                archived.Enqueue(file);
             }
             catch (BackupStoreException exception) when (unread.Count < MaxUnread)
             {
@@ -150,7 +158,7 @@ internal sealed class StoredBackups(NodeStore nodeStore, IScheduler threads, Tim
         {
             Damaged = [.. damaged.Select(file => file.Why).Order(StringComparer.Ordinal)],
             DamagedNames = [.. damaged.Select(file => file.Name).Order(StringComparer.Ordinal)],
-            Archived = ArchivedBackup.Among(stored),
+            Archived = ArchivedBackup.Of(archived),
             Unread = [.. unread.Order(StringComparer.Ordinal)],
         };
     }
