@@ -92,13 +92,7 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
 
     private static void Leave(AdmissionQueue queue, Ticket ticket, Failure? failure, HttpContext context)
     {
-        var ending = failure?.Code switch
-        {
-            null or ErrorCode.KeyNotFound or ErrorCode.VersionMismatch => Ending.Succeeded,
-            ErrorCode.IndexNotReady => Ending.Inconclusive,
-            ErrorCode.Overloaded => Ending.Overloaded,
-            _ => Ending.Failed,
-        };
+        var ending = Endings.Of(failure is null ? null : ErrorTable.Of(failure.Code).Name);
         _ = int.TryParse(
             context.Response.Headers[AdmissionQueue.IndexWaitHeader],
             CultureInfo.InvariantCulture,

@@ -1,5 +1,6 @@
 using System.Buffers;
 using GrainDb.Client.Core;
+using GrainDb.Shared.Admission;
 using GrainDb.Shared.Bundles;
 using GrainDb.Shared.Rows;
 
@@ -78,6 +79,9 @@ internal sealed class Call
 
     /// <summary>Whether it passes the <see cref="CallQueues"/>, as all calls of a transaction do.</summary>
     public bool SkipsQueue { get; private set; }
+
+    /// <summary>Its place among the calls under way; null while it has none.</summary>
+    public (AdmissionQueue Queue, Ticket Ticket)? Place { get; set; }
 
     public ReadOnlyMemory<byte>? Body { get; init; }
 

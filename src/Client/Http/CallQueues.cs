@@ -38,21 +38,17 @@ internal sealed class CallQueues(TimeProvider time)
     public static TimeSpan LongestWait(TimeSpan timeout) =>
         timeout - (timeout / 4 < LeastTimeToSend ? timeout / 4 : LeastTimeToSend);
 
-    /// <summary>Ends a call that its queue has admitted.</summary>
-    /// <param name="queue">The queue.</param>
-    /// <param name="ticket">What the queue gave the call.</param>
+    /// <summary>Frees the place of a call, if it has one.</summary>
+    /// <param name="call">The call.</param>
     /// <param name="answer">The last answer; null if the call was cancelled.</param>
-    public static void Leave(AdmissionQueue queue, Ticket ticket, Answer? answer)
+    public static void Leave(Call call, Answer? answer)
     {
-        var ending = answer switch
-        {
-            null or { Failure.Code: Failure.IndexNotReady } => Ending.Inconclusive,
-            { Failure: null or { Code: Failure.KeyNotFound or Failure.VersionMismatch } } => Ending.Succeeded,
-            { Failure.Code: Failure.Overloaded } => Ending.Overloaded,
-            _ => Ending.Failed,
-        };
+        if (call.Place is not { } place)
+            return;
+        call.Place = null;
+        var ending = answer is null ? Ending.Inconclusive : Endings.Of(answer.Failure?.Code);
         _ = int.TryParse(answer?.Header(AdmissionQueue.IndexWaitHeader), CultureInfo.InvariantCulture, out var waited);
-        queue.Leave(ticket, ending, TimeSpan.FromMilliseconds(waited));
+        place.Queue.Leave(place.Ticket, ending, TimeSpan.FromMilliseconds(waited));
     }
 
     /// <returns>Null for a call that never waits.</returns>

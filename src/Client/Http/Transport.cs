@@ -107,39 +107,22 @@ internal sealed class Transport : IDisposable
     /// </returns>
     /// <exception cref="GrainDbException">Every attempt within the time limit failed.</exception>
     public Task<Answer> SendAsync(Call call, CancellationToken cancellationToken) =>
-        ClientInstruments.IsEnabled ? ObserveAsync(call, cancellationToken) : AdmitAsync(call, cancellationToken);
+        ClientInstruments.IsEnabled ? ObserveAsync(call, cancellationToken) : RunAsync(call, cancellationToken);
 
     private Task<Answer> ObserveAsync(Call call, CancellationToken cancellationToken) =>
         ClientInstruments.ObserveAsync(
             call.Operation,
             call.Keyspace,
-            () => AdmitAsync(call, cancellationToken),
+            () => RunAsync(call, cancellationToken),
             answer => answer.Failure
         );
 
-    /// <summary>A call keeps its place between its attempts, so a node that refuses gets fewer calls.</summary>
-    private async Task<Answer> AdmitAsync(Call call, CancellationToken cancellationToken)
+    private async Task<Answer> RunAsync(Call call, CancellationToken cancellationToken)
     {
-        var began = _time.GetTimestamp();
-        if (_queues.Of(call) is not { } queue)
-            return await RepeatAsync(call, began, Timeout, cancellationToken);
-        var left = Timeout;
-        if (queue.TryEnter() is not { } ticket)
-        {
-            if (await WaitAsync(queue, cancellationToken) is not { } admitted)
-                return new(RetryRules.Conclude(CallQueues.Refusal, call, call.IsWrite && call.MayArriveAgain));
-            ticket = admitted;
-            left -= _time.GetElapsedTime(began);
-        }
-
         Answer? answer = null;
         try
         {
-            // A busy thread pool can use up the rest of the time, even after the call was admitted.
-            return answer =
-                left > TimeSpan.Zero
-                    ? await RepeatAsync(call, began, left, cancellationToken)
-                    : new(RetryRules.Conclude(CallQueues.Refusal, call, call.IsWrite && call.MayArriveAgain));
+            return answer = await RepeatAsync(call, cancellationToken);
         }
         catch (GrainDbException exception)
         {
@@ -148,22 +131,51 @@ internal sealed class Transport : IDisposable
         }
         finally
         {
-            CallQueues.Leave(queue, ticket, answer);
+            CallQueues.Leave(call, answer);
         }
     }
 
-    /// <returns>Null if the call is refused.</returns>
-    private async ValueTask<Ticket?> WaitAsync(AdmissionQueue queue, CancellationToken cancellationToken)
+    /// <summary>Gives a call a place in its queue, unless it has one or needs none.</summary>
+    private ValueTask<TimeSpan> EnterAsync(Call call, long began, TimeSpan left, CancellationToken cancellationToken)
     {
-        var ticket = await queue.EnterAsync(CallQueues.LongestWait(Timeout), cancellationToken);
-        if (ticket is null && cancellationToken.IsCancellationRequested)
-            throw new TaskCanceledException(message: null, innerException: null, cancellationToken);
-        return ticket;
+        if (call.Place is not null || _queues.Of(call) is not { } queue)
+            return new(left);
+        if (queue.TryEnter() is not { } ticket)
+            return WaitAsync(call, queue, began, left, cancellationToken);
+        call.Place = (queue, ticket);
+        return new(left);
     }
 
-    private async Task<Answer> RepeatAsync(Call call, long began, TimeSpan left, CancellationToken cancellationToken)
+    /// <returns>The time that the call has left; none if it is refused.</returns>
+    private async ValueTask<TimeSpan> WaitAsync(
+        Call call,
+        AdmissionQueue queue,
+        long began,
+        TimeSpan left,
+        CancellationToken cancellationToken
+    )
     {
+        if (await queue.EnterAsync(CallQueues.LongestWait(left), cancellationToken) is not { } ticket)
+            return cancellationToken.IsCancellationRequested
+                ? throw new TaskCanceledException(message: null, innerException: null, cancellationToken)
+                : TimeSpan.Zero;
+
+        // A busy thread pool can use up the rest of the time, even after the call was admitted.
+        call.Place = (queue, ticket);
+        return Timeout - _time.GetElapsedTime(began);
+    }
+
+    /// <summary>
+    /// A call keeps its place between its attempts, so a node that is overloaded gets fewer calls. But it gives the
+    /// place up while it waits for a range, because the calls for other ranges need it.
+    /// </summary>
+    private async Task<Answer> RepeatAsync(Call call, CancellationToken cancellationToken)
+    {
+        var began = _time.GetTimestamp();
         var isUnknown = call.IsWrite && call.MayArriveAgain;
+        var left = await EnterAsync(call, began, Timeout, cancellationToken);
+        if (left <= TimeSpan.Zero)
+            return new(RetryRules.Conclude(CallQueues.Refusal, call, isUnknown));
         if (_resolver is not null)
             left = await WaitForAddressesAsync(left, cancellationToken);
         var range = call.LeaderOf is { } key ? Leaders?.Find(key, call.IsIncrement, call.KeyRole) : null;
@@ -212,9 +224,13 @@ internal sealed class Transport : IDisposable
 
             var pause = RetryRules.PauseAfter(failure, attempts, _endpoints.Count);
             var mayWait = _time.GetElapsedTime(began) + pause < Timeout;
+            if (Endings.Of(failure.Code) == Ending.Inconclusive)
+                CallQueues.Leave(call, answer);
             if (mayWait && pause > TimeSpan.Zero)
                 await PauseAsync(pause, cancellationToken);
             left = Timeout - _time.GetElapsedTime(began);
+            if (mayWait && left > TimeSpan.Zero)
+                left = await EnterAsync(call, began, left, cancellationToken);
             if (!mayWait || left <= TimeSpan.Zero)
                 throw new GrainDbException(RetryRules.Conclude(reason, call, isUnknown));
             ClientInstruments.CountRetry(call.Operation, call.Keyspace, failure);

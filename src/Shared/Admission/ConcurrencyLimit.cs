@@ -56,6 +56,9 @@ internal sealed class ConcurrencyLimit(int least, int? leastInOverload = null)
     private TimeSpan _usedAt;
     private TimeSpan _recent;
     private TimeSpan? _promptAt;
+
+    /// <summary>The sum of the beginnings of all calls under way, in ticks.</summary>
+    private Int128 _beginnings;
     private long _samples;
     private int _silentTicks;
     private bool _isOverloaded;
@@ -77,10 +80,12 @@ internal sealed class ConcurrencyLimit(int least, int? leastInOverload = null)
         }
         else if (now - _usedAt >= HalfLife)
         {
-            Set(_limit / Math.Pow(2, (now - _usedAt) / HalfLife));
+            // It keeps some room, because the calls under way may stay for long.
+            Set(Math.Max(_limit / Math.Pow(2, (now - _usedAt) / HalfLife), 1.5 * Running));
             _usedAt = now;
         }
 
+        _beginnings += now.Ticks;
         return new(now, Running++);
     }
 
@@ -99,25 +104,32 @@ internal sealed class ConcurrencyLimit(int least, int? leastInOverload = null)
             took += waited;
         if (ending != Ending.Inconclusive)
         {
-            _silentTicks = 0;
             _recent += ((took < LongestRecent ? took : LongestRecent) - _recent) / 8;
             if (ending == Ending.Succeeded && IsPrompt(now - ticket.Began))
                 _promptAt = now;
 
             // An overload slows all answers. If some are prompt, the late ones have a longer way or more to do.
             var isLate = took > _usual + Tolerance && !(now - _promptAt <= Tolerance);
-            if (ending == Ending.Overloaded || isLate)
+            var isTooMuch = ending == Ending.Overloaded || isLate;
+            var hasOvertaken = !isTooMuch && HasOvertakenMost(now);
+            if (!hasOvertaken)
+                _silentTicks = 0;
+            if (isTooMuch)
                 Set(_limit - 0.5);
+            else if (IsUsed && hasOvertaken && _promptAt == now)
+                Set(2 * Running); // the others keep no processor busy, and more of them may follow
             else if (IsUsed)
                 Set(_limit + (IsPrompt(took) ? 1 : GrowthPerSecond * took.TotalSeconds / _limit));
         }
 
+        _beginnings -= ticket.Began.Ticks;
         Running--;
     }
 
     /// <summary>
     /// Call this at each <see cref="TickPeriod"/> while calls find no room. Overloaded nodes still answer all the time.
     /// So calls that get no answers at all wait for something else, such as an election, and must make room for others.
+    /// That also holds while newer calls overtake them, as those for other ranges do.
     /// </summary>
     /// <remarks>It counts ticks instead of time, so that a pause of this process is no stall of the calls.</remarks>
     /// <returns>Whether the calls are stalled.</returns>
@@ -141,6 +153,9 @@ internal sealed class ConcurrencyLimit(int least, int? leastInOverload = null)
     /// <summary>An answer that is nearly late is not prompt, or the limit would double beyond the right one.</summary>
     private bool IsPrompt(TimeSpan took) => took <= (2 * _usual) + Jitter && took <= _usual + (Tolerance / 2);
 
+    /// <summary>Whether the calls under way are, on average, much older than the last answers were.</summary>
+    private bool HasOvertakenMost(TimeSpan now) => _beginnings < (Int128)Running * (now - (2 * _recent) - Jitter).Ticks;
+
     private void LearnUsual(TimeSpan took, int others)
     {
         // The first calls of a burst are slowed by the later ones. They count only while nothing better is known.
@@ -163,19 +178,3 @@ internal sealed class ConcurrencyLimit(int least, int? leastInOverload = null)
 /// <param name="Began">When it was admitted.</param>
 /// <param name="Others">How many others were under way then.</param>
 internal readonly record struct Ticket(TimeSpan Began, int Others);
-
-/// <summary>What the end of a call says about the load.</summary>
-internal enum Ending
-{
-    /// <summary>Nothing: it was cancelled, or has waited in vain for an index.</summary>
-    Inconclusive,
-
-    /// <summary>It has gone the whole way, even if it has found no key, or its condition was not met.</summary>
-    Succeeded,
-
-    /// <summary>Its duration counts, but is not the usual one, because a refusal can skip most of the way.</summary>
-    Failed,
-
-    /// <summary>It was refused for overload, so it counts as late however soon that came.</summary>
-    Overloaded,
-}

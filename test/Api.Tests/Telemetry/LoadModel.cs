@@ -12,8 +12,9 @@ internal sealed class LoadModel(int capacity)
     public const int Least = 64;
 
     private readonly ConcurrencyLimit _limit = new(Least, leastInOverload: Least / 4);
-    private readonly Queue<int> _waiting = [];
-    private readonly PriorityQueue<(Ticket Ticket, int Due, int Waited), double> _running = new();
+    private readonly Queue<(int Due, bool IsStuck)> _waiting = [];
+    private readonly PriorityQueue<(Ticket Ticket, int Due, int Waited, bool IsStuck), double> _running = new();
+    private readonly Random _random = new(1);
     private OverloadDetector? _detector;
     private double _busyUntil;
     private double _owed;
@@ -29,6 +30,12 @@ internal sealed class LoadModel(int capacity)
     /// <summary>Every so many calls, one takes a millisecond instead of <see cref="Way"/>; zero for none.</summary>
     public int NearEvery { get; init; }
 
+    /// <summary>Calls a second beside the others that get no answer, until they fail after ten seconds.</summary>
+    public int StuckRate { get; set; }
+
+    /// <summary>The most milliseconds for which one of the other calls has waited for room.</summary>
+    public int LongestWait { get; private set; }
+
     public int InTime { get; private set; }
 
     public int Refused { get; private set; }
@@ -43,7 +50,7 @@ internal sealed class LoadModel(int capacity)
     public void Begin(int calls)
     {
         for (var call = 0; call < calls; call++)
-            _waiting.Enqueue(_now);
+            _waiting.Enqueue((_now, IsStuck: false));
     }
 
     /// <summary>Calls come on a schedule. The counts begin anew.</summary>
@@ -69,9 +76,12 @@ internal sealed class LoadModel(int capacity)
     {
         InTime = 0;
         Refused = 0;
+        LongestWait = 0;
         for (var end = _now + (1000 * seconds); _now < end; _now++)
         {
             Answer();
+            if (_random.Next(1000) < StuckRate)
+                _waiting.Enqueue((_now, IsStuck: true));
             call();
             Admit();
             if (Waiting == 0 && _detector is not { IsOverloaded: true })
@@ -89,7 +99,7 @@ internal sealed class LoadModel(int capacity)
     private void Tick()
     {
         _detector ??= new();
-        var longestWait = At(_waiting.TryPeek(out var oldest) ? _now - oldest : 0);
+        var longestWait = At(_waiting.TryPeek(out var oldest) ? _now - oldest.Due : 0);
         _detector.Tick(Running + Waiting, connections: 0, longestWait, _limit.Tick());
         _limit.NoteOverload(_detector.IsOverloaded || _detector.IsRising);
     }
@@ -99,18 +109,25 @@ internal sealed class LoadModel(int capacity)
         while (_running.TryPeek(out var call, out var end) && end <= _now)
         {
             _running.Dequeue();
-            _limit.End(call.Ticket, At(_now), Ending.Succeeded, At(call.Waited));
+            _limit.End(call.Ticket, At(_now), Endings.Of(call.IsStuck ? "unavailable" : null), At(call.Waited));
             InTime += _now - call.Due <= 1000 ? 1 : 0;
         }
     }
 
     private void Admit()
     {
-        while (_limit.HasRoom && _waiting.TryDequeue(out var due))
+        while (_limit.HasRoom && _waiting.TryDequeue(out var call))
         {
+            if (call.IsStuck)
+            {
+                _running.Enqueue((_limit.Begin(At(_now)), call.Due, 0, IsStuck: true), _now + 10_000);
+                continue;
+            }
+
+            LongestWait = Math.Max(LongestWait, _now - call.Due);
             _busyUntil = Math.Max(_busyUntil, _now) + (1000.0 / capacity);
             var way = NearEvery > 0 && ++_begun % NearEvery == 0 ? 1 : Way;
-            _running.Enqueue((_limit.Begin(At(_now)), due, IndexWait), _busyUntil + way + IndexWait);
+            _running.Enqueue((_limit.Begin(At(_now)), call.Due, IndexWait, false), _busyUntil + way + IndexWait);
         }
 
         for (; _detector is { IsOverloaded: true } && _waiting.TryDequeue(out _); Refused++)

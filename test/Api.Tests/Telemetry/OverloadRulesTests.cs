@@ -1,3 +1,4 @@
+using GrainDb.Api.Errors;
 using GrainDb.Shared.Admission;
 
 namespace GrainDb.Api.Tests.Telemetry;
@@ -159,6 +160,38 @@ public sealed class OverloadRulesTests
 
         Assert.Equal(0, model.Waiting);
     }
+
+    [Theory]
+    [InlineData(80, 2, 1, 300)]
+    [InlineData(500, 2, 1, 300)]
+    [InlineData(500, 20, 1, 300)]
+    [InlineData(500, 200, 1, 0)]
+    [InlineData(500, 200, 80, 300)]
+    [InlineData(500, 2000, 1, 0)]
+    public void Calls_that_wait_for_a_range_keep_no_others_out(int stuckRate, int rate, int way, int firstWait)
+    {
+        var model = new LoadModel(capacity: 20_000) { Way = way };
+        model.Offer(rate, seconds: 10);
+
+        model.StuckRate = stuckRate;
+        model.Offer(rate, seconds: 15);
+
+        Assert.Equal(0, model.Refused);
+        Assert.InRange(model.LongestWait, 0, firstWait);
+        model.Offer(rate, seconds: 30);
+        Assert.Equal((0, 0), (model.Refused, model.LongestWait));
+    }
+
+    [Theory]
+    [InlineData(ErrorCode.Unavailable)]
+    [InlineData(ErrorCode.RangeMoved)]
+    [InlineData(ErrorCode.RegionUnreachable)]
+    [InlineData(ErrorCode.MemoryFull)]
+    [InlineData(ErrorCode.OutcomeUnknown)]
+    [InlineData(ErrorCode.LevelNotReached)]
+    [InlineData(ErrorCode.IndexNotReady)]
+    public void A_wait_in_vain_says_nothing_about_the_load(ErrorCode code) =>
+        Assert.Equal(Ending.Inconclusive, Endings.Of(ErrorTable.Of(code).Name));
 
     [Fact]
     public void Slow_calls_that_end_together_are_not_stalled_in_between()

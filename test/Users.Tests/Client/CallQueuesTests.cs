@@ -3,6 +3,7 @@ using System.Text;
 using System.Threading.Channels;
 using GrainDb.Client.Http;
 using GrainDb.Client.Remote;
+using GrainDb.Shared.Bundles;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;
@@ -14,14 +15,18 @@ public sealed class CallQueuesTests : IDisposable
 
     private readonly FakeTimeProvider _time = new();
     private readonly HeldServer _server = new();
+    private readonly TaskCompletionSource _paused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Transport _transport;
 
     public CallQueuesTests() =>
-        _transport = new(
-            new GrainDbClientOptions { Endpoints = ["http://one"], PreferNearest = false },
-            _server,
-            _time
-        );
+        _transport = new(new GrainDbClientOptions { Endpoints = ["http://one"], PreferNearest = false }, _server, _time)
+        {
+            Delay = (_, token) =>
+            {
+                _paused.TrySetResult();
+                return Task.Delay(Timeout.Infinite, token);
+            },
+        };
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
@@ -127,6 +132,36 @@ public sealed class CallQueuesTests : IDisposable
         Assert.Equal(admitted, 1 + _server.Unread);
     }
 
+    [Theory]
+    [InlineData("unavailable", 1)]
+    [InlineData("overloaded", 0)]
+    public async Task Between_its_attempts_a_call_keeps_its_place_only_under_overload(string code, int admitted)
+    {
+        var running = await FillAsync();
+
+        running.Dequeue().Refuse(code);
+        await _paused.Task.WaitAsync(Hanging.Limit, Ending);
+        _ = _transport.SendAsync(Write("/next"), Ending);
+
+        Assert.Equal(admitted, _server.Unread);
+    }
+
+    [Fact]
+    public async Task A_call_does_not_wait_for_bundles_that_have_long_been_under_way()
+    {
+        for (var call = 0; call < Bundler.FewCalls + 2; call++)
+            await SendSharedAsync();
+        _time.Advance(Tick);
+
+        Assert.Equal(BundlePart.Path, (await SendSharedAsync()).Path);
+
+        Task<HeldRequest> SendSharedAsync()
+        {
+            _ = _transport.SendAsync(Call.Harmless(HttpMethod.Get, "/key").Shareable(), Ending);
+            return _server.NextAsync().AsTask().WaitAsync(Hanging.Limit, Ending);
+        }
+    }
+
     private static Call Write(string path) => Call.Write(HttpMethod.Put, path);
 
     private async Task<Queue<HeldRequest>> FillAsync()
@@ -152,6 +187,13 @@ public sealed class CallQueuesTests : IDisposable
                 response.Headers.Add("GrainDb-Index-Wait-Ms", indexWait);
             Response.SetResult(response);
         }
+
+        public void Refuse(string code)
+        {
+            var problem = $$"""{"code":"{{code}}","outcome":"notApplied","retryable":true}""";
+            var content = new StringContent(problem, Encoding.UTF8, "application/problem+json");
+            Response.SetResult(new(HttpStatusCode.ServiceUnavailable) { Content = content });
+        }
     }
 
     private sealed class HeldServer : HttpMessageHandler
@@ -169,7 +211,7 @@ public sealed class CallQueuesTests : IDisposable
         {
             var held = new HeldRequest(
                 request.RequestUri!.AbsolutePath,
-                request.Headers.GetValues("GrainDb-Timeout").Single()
+                request.Headers.TryGetValues("GrainDb-Timeout", out var timeouts) ? timeouts.Single() : ""
             );
             _requests.Writer.TryWrite(held);
             return held.Response.Task.WaitAsync(cancellationToken);

@@ -37,6 +37,8 @@ internal sealed partial class RangeRouter(
     /// <summary>The last bound of a write of the catalog. Its caller usually cancels it sooner.</summary>
     private static readonly TimeSpan CatalogWriteTimeout = TimeSpan.FromMinutes(2);
 
+    private readonly RangeWaits _waits = new(time);
+
     public RequestProfiler Profiler => routes.Profiler;
 
     /// <summary>The leader of a range, for one attempt. One on this node is called directly.</summary>
@@ -76,7 +78,8 @@ internal sealed partial class RangeRouter(
     /// <param name="timeout">Of all attempts together.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
     /// <param name="needs">
-    /// The ranges that the request needs. If one has lost its majority, the failure names the lost replicas.
+    /// The ranges that the request needs. If one has lost its majority, the failure names the lost replicas. Only
+    /// requests that name their ranges give up early if too many wait (<see cref="RangeWaits"/>).
     /// </param>
     public ValueTask<T> RunAsync<T>(
         RequestKind kind,
@@ -139,43 +142,76 @@ internal sealed partial class RangeRouter(
     )
         where T : IFailable<T>?
     {
-        for (var failed = 1; ; failed++)
+        RangeWaits.Outage? outage = null;
+        var isServed = false;
+        try
         {
-            T result;
-            var end = AttemptEnd.Failed;
-            try
+            for (var failed = 1; ; failed++)
             {
-                if (catalog.Current is null && retries.Kind != RequestKind.CatalogWrite)
-                    await FetchViewAsync(budget.Left, cancellationToken);
-                var running = attempt(catalog.Current!, retries.Write);
-                result = running.IsCompleted
-                    ? await running
-                    : await running.AsTask().WaitAsync(budget.Left, time, cancellationToken);
-            }
-            catch (Exception exception) when (exception is not OperationCanceledException)
-            {
-                result = T.Failed(Translate(exception, retries.Kind, retries.HasEffect, out end));
-                if (end == AttemptEnd.LeaderReplaced && budget.IsOver)
-                    end = AttemptEnd.Failed;
-            }
+                T result;
+                var end = AttemptEnd.Failed;
+                try
+                {
+                    if (catalog.Current is null && retries.Kind != RequestKind.CatalogWrite)
+                        await FetchViewAsync(budget.Left, cancellationToken);
+                    var running = attempt(catalog.Current!, retries.Write);
+                    result = running.IsCompleted
+                        ? await running
+                        : await running.AsTask().WaitAsync(budget.Left, time, cancellationToken);
+                }
+                catch (Exception exception) when (exception is not OperationCanceledException)
+                {
+                    result = T.Failed(Translate(exception, retries.Kind, retries.HasEffect, out end));
+                    if (end == AttemptEnd.LeaderReplaced && budget.IsOver)
+                        end = AttemptEnd.Failed;
+                }
 
-            if (result?.Failure is not { } found)
-                return result;
-            var failure = budget.IsOver || budget.Elapsed >= ExplainAfter ? Explain(found, needs) : found;
-            var next = retries.After(failure, end, result is WriteResult { IsIdUnusable: true }, budget.Elapsed);
-            if (next == NextStep.LookUpKeyspace && !await catalog.TryRefreshAsync(budget.Left, time, cancellationToken))
-            {
-                retries.ForgetLookUp();
-                failure = NotLookedUp(failure);
-                next = retries.After(failure, end, isIdUnusable: false, budget.Elapsed);
-            }
+                if (result?.Failure is not { } found)
+                {
+                    isServed = true;
+                    return result;
+                }
 
-            if (next == NextStep.Return)
-                return ReferenceEquals(failure, found) ? result : T.Failed(failure);
-            if (next == NextStep.GiveUp || !await TryWaitAsync(next, failed, budget, cancellationToken))
-                return T.Failed(retries.GiveUp(failure));
+                var failure = budget.IsOver || budget.Elapsed >= ExplainAfter ? Explain(found, needs) : found;
+                var next = retries.After(failure, end, result is WriteResult { IsIdUnusable: true }, budget.Elapsed);
+                if (
+                    next == NextStep.LookUpKeyspace
+                    && !await catalog.TryRefreshAsync(budget.Left, time, cancellationToken)
+                )
+                {
+                    retries.ForgetLookUp();
+                    failure = NotLookedUp(failure);
+                    next = retries.After(failure, end, isIdUnusable: false, budget.Elapsed);
+                }
+
+                if (next == NextStep.Return)
+                    return ReferenceEquals(failure, found) ? result : T.Failed(failure);
+
+                // A write that may have had an effect goes on, because only its next attempts can tell its outcome.
+                if (next == NextStep.PauseAndRefresh && retries.Write.Unanswered is null && needs is not null)
+                {
+                    outage ??= catalog.Current is { } view ? _waits.Enter(needs(view)) : null;
+                    if (outage is not null && !_waits.MayWait(outage))
+                        return T.Failed(retries.GiveUp(TooManyWait(Explain(found, needs))));
+                }
+
+                if (next == NextStep.GiveUp || !await TryWaitAsync(next, failed, budget, cancellationToken))
+                    return T.Failed(retries.GiveUp(failure));
+            }
+        }
+        finally
+        {
+            if (outage is not null)
+                _waits.Leave(outage, isServed);
         }
     }
+
+    private static Failure TooManyWait(Failure last) =>
+        last with
+        {
+            Detail = $"{last.Detail}; {RangeWaits.MostWaiting} requests already wait at this node",
+            RetryAfter = last.RetryAfter > RangeWaits.RetryAfter ? last.RetryAfter : RangeWaits.RetryAfter,
+        };
 
     /// <summary>Waits as the next step asks. Returns false if no time is left for an attempt after that.</summary>
     private async ValueTask<bool> TryWaitAsync(
