@@ -2,6 +2,7 @@ using System.Text;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Hosting;
 
@@ -18,12 +19,24 @@ internal sealed class ControlKeys(SimulatedCluster cluster)
 
     public Dictionary<string, Timestamp> Acknowledged { get; } = [];
 
+    /// <summary>The keys whose writes have ended with an unknown outcome.</summary>
+    public List<byte[]> Unknown { get; } = [];
+
+    public bool HasIdempotencyKeys { get; init; }
+
     public IReadOnlyList<RangeDescriptor> Ranges => cluster.Catalog.FindKeyspace(Keyspace)!.Ranges;
 
     public static KeyWrite Put(byte[] key) => new(key, WriteKind.Put, key, "", default, null);
 
     public static Task<ReadResult> GetAsync(NodeProcess node, byte[] key) =>
         node.Requests.Keys.ReadAsync(Keyspace, key, default, default, Timeout, CancellationToken.None).AsTask();
+
+    public ValueTask<WriteResult> PutAsync(NodeProcess node, byte[] key)
+    {
+        var stamp = HasIdempotencyKeys ? new IdempotencyStamp(Encoding.UTF8.GetString(key), 1, default) : null;
+        var options = default(WriteOptions) with { Idempotency = stamp };
+        return node.Requests.Keys.WriteAsync(Keyspace, Put(key), options, Timeout, CancellationToken.None);
+    }
 
     public byte[] NewKey(char? first = null) =>
         Encoding.UTF8.GetBytes($"{first ?? (char)('a' + cluster.Random.Next(26))}{++_count}");
@@ -40,13 +53,9 @@ internal sealed class ControlKeys(SimulatedCluster cluster)
             var key = NewKey();
             cluster.Begin(through is null ? cluster.Any(cluster.Running) : cluster[through], async node =>
             {
-                var result = await node.Requests.Keys.WriteAsync(
-                    Keyspace,
-                    Put(key),
-                    default,
-                    Timeout,
-                    CancellationToken.None
-                );
+                var result = await PutAsync(node, key);
+                if (result.Failure is { Outcome: Outcome.Unknown })
+                    Unknown.Add(key);
                 if (result.Failure is { } failure)
                     failures.Add(failure);
                 else

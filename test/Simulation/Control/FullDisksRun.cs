@@ -1,3 +1,4 @@
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -42,7 +43,7 @@ internal static class FullDisksRun
 
     private static void Run(SimulatedCluster cluster, long free, bool mustStick)
     {
-        var keys = new ControlKeys(cluster);
+        var keys = new ControlKeys(cluster) { HasIdempotencyKeys = mustStick };
         cluster.Create(new() { Name = ControlKeys.Keyspace });
         keys.Write(1 + cluster.Random.Next(60));
         cluster.Wait(TimeSpan.FromSeconds(5));
@@ -63,7 +64,12 @@ internal static class FullDisksRun
         );
 
         if (mustStick)
+        {
             ExpectRefusedReads(cluster, range);
+            ExpectScansBeforeRecord(cluster);
+            ExpectUnknownAtOnce(cluster, keys);
+            ExpectFewWaitingWrites(cluster, keys);
+        }
 
         // A checkpoint can give a node enough room back, and then that node should lead.
         cluster.Expect(!cluster.Handovers.Exists(each => each.FleesToFull), "a full leader hands over to a full node");
@@ -106,6 +112,61 @@ internal static class FullDisksRun
                 "a read behind a record that sticks is not told of the full disks"
             );
         });
+
+    /// <summary>Only the key that has expired since is refused, also if it lies behind the first page.</summary>
+    private static void ExpectScansBeforeRecord(SimulatedCluster cluster) =>
+        cluster.Insist("scanning behind a record that sticks", async node =>
+        {
+            byte[] after = [.. Expiring, 0];
+            var query = new ScanQuery(after, null, default, 1, Reverse: true, KeysOnly: false, ResumeKey: null);
+            foreach (var each in (ScanQuery[])[query, query with { Limit = 1000, Reverse = false, CountOnly = true }])
+            {
+                var page = await ScanAsync(each);
+                cluster.Expect(page.Items.Count + page.Counted > 0, $"a scan finds nothing: {page.Failure}");
+                page = await ScanAsync(each with { Start = Expiring });
+                cluster.Expect(page.Failure is not null, "a key outlives its expiry in a scan");
+            }
+
+            ValueTask<ScanResult> ScanAsync(ScanQuery each) =>
+                node.Requests.Keys.ScanAsync(ControlKeys.Keyspace, each, default, TimeSpan.FromSeconds(1), default);
+        });
+
+    /// <summary>A retry that waited for its record would keep its body in the leader's memory.</summary>
+    private static void ExpectUnknownAtOnce(SimulatedCluster cluster, ControlKeys keys) =>
+        cluster.Insist("retrying the writes that stick", async node =>
+        {
+            var unknown = 0;
+            foreach (var key in keys.Unknown)
+            {
+                var began = cluster.World.Elapsed;
+                if ((await keys.PutAsync(node, key)).Failure is not { Outcome: Outcome.Unknown })
+                    continue;
+                unknown++;
+                cluster.Expect(cluster.World.Elapsed - began < TimeSpan.FromSeconds(1), "a retry waits for its record");
+            }
+
+            cluster.Expect(unknown > 0, "a retry does not meet its record");
+        });
+
+    /// <summary>Each write that waits for room keeps a connection and a place that reads need.</summary>
+    private static void ExpectFewWaitingWrites(SimulatedCluster cluster, ControlKeys keys)
+    {
+        const int TooMany = 20;
+        var (node, refused) = (cluster.Any(cluster.Running), 0);
+        for (var count = 0; count < RangeWaits.MostWaiting + TooMany; count++)
+            cluster.Begin(node, async _ =>
+            {
+                var put = ControlKeys.Put(keys.NewKey());
+                var timeout = 2 * RangeWaits.Patience;
+                var result = await node.Requests.Keys.WriteAsync(ControlKeys.Keyspace, put, default, timeout, default);
+                refused += result.Failure is { Code: ErrorCode.Unavailable, Outcome: Outcome.NotApplied } ? 1 : 0;
+            });
+        cluster.Wait(RangeWaits.Patience * 0.9);
+        cluster.Expect(refused == 0, "a write gives up before an election could have ended");
+        cluster.Wait(RangeWaits.Patience / 2);
+        cluster.Expect(refused == TooMany, $"{refused} writes give up early, in place of {TooMany}");
+        cluster.Wait(RangeWaits.Patience);
+    }
 
     private static async Task PutExpiringAsync(NodeProcess node)
     {

@@ -54,7 +54,6 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             return null;
         try
         {
-            // Without the key, the choice fails whenever any key may have expired. Only ReadAsync looks at this one.
             if (IsPending(request.AsOf) || TryChooseSnapshot(request.AsOf, out var at, out _) is not null)
                 return null;
             if (Check(request, at) is not null || FindWriter(request, at) is not null)
@@ -62,6 +61,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             if (
                 TryGet(request, at, fetched: null, out _) is not { } result
                 || !leadership.Log!.MayAnswer(result.ReadTimestamp)
+                || CheckExpiry(request, result) is not null
             )
                 return null;
             leadership.Requests.Count(request.Key);
@@ -106,8 +106,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
 
                 if (ready.IsCompleted)
                     result ??= TryGet(request, at, fetched, out missing);
-                if (request.AsOf.IsZero && MayShowExpiredKeys(out var stuck) && HasExpired(result))
-                    return ReadResult.Failed(leadership.FullDisk(stuck));
+                if (CheckExpiry(request, result) is { } expired)
+                    return ReadResult.Failed(expired);
             }
 
             if (missing is not null && await _replica.FetchAsync(fetched ??= new(), [missing]) is { } unread)
@@ -135,6 +135,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         );
         var deadline = leadership.IntentDeadline();
         var (at, arrived, uncertain) = (request.AsOf, Timestamp.Zero, Timestamp.Zero);
+        (ExpiredKeySearch Search, string Reason)? stuck = null;
         await using var walk = new SlicedWalk(_replica, page.SlicesAtOnce);
         while (true)
         {
@@ -153,6 +154,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                     return ScanResult.Failed(tooOld);
                 if (arrived.IsZero)
                     arrived = chosen;
+                if (at.IsZero)
+                    stuck = MayShowExpiredKeys(out var why) ? (new(page, chosen, _replica.Clock.Now()), why) : null;
                 if (
                     ready.IsCompleted
                     && FindIntent(page.Start, page.End, IntentsUpTo(at.IsZero ? arrived : at, request.Reader))
@@ -186,6 +189,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             await ready;
         }
 
+        if (stuck is var (search, reason) && await CheckExpiriesAsync(request, at, walk, search, reason) is { } expired)
+            return ScanResult.Failed(expired);
         if (await leadership.ConfirmReadAsync(at) is { } unconfirmed)
             return ScanResult.Failed(unconfirmed);
         var clock = request.Reader is null ? Timestamp.Zero : _replica.Clock.Last;
@@ -360,12 +365,42 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// moment stands still, perhaps for hours.
     /// </summary>
     private bool MayShowExpiredKeys([NotNullWhen(true)] out string? reason) =>
-        (reason = leadership.Log?.Room.FullQuorumReason) is not null
-        && proposals.OldestRecord is not null
-        && _replica.Store.HasExpiringVersions;
+        (reason = proposals.StuckReason) is not null && _replica.Store.HasExpiringVersions;
 
-    private bool HasExpired(ReadResult? read) =>
-        read is { Found: true, ExpiresAt.IsZero: false } && read.ExpiresAt <= _replica.Clock.Now();
+    /// <summary>Refuses a read of the present that has found a key which has expired since its snapshot.</summary>
+    private Failure? CheckExpiry(RangeRead request, ReadResult? read) =>
+        read is { Found: true, ExpiresAt.IsZero: false }
+        && request.AsOf.IsZero
+        && MayShowExpiredKeys(out var reason)
+        && read.ExpiresAt <= _replica.Clock.Now()
+            ? leadership.FullDisk(reason)
+            : null;
+
+    /// <summary>The same for a scan.</summary>
+    private async ValueTask<Failure?> CheckExpiriesAsync(
+        RangeScan request,
+        Timestamp at,
+        SlicedWalk walk,
+        ExpiredKeySearch search,
+        string reason
+    )
+    {
+        while (!search.HasEnded)
+        {
+            await walk.NextTurnAsync();
+            lock (_replica.Gate)
+            {
+                if ((TryChooseSnapshot(at, out _, out _) ?? leadership.CheckServing(request.Generation)) is { } refused)
+                    return refused;
+                walk.Begin(versions => search.ReadSlice(versions, _replica.Options.Capacity.SliceRows));
+            }
+
+            if (await walk.EndAsync() is { } unread)
+                return unread;
+        }
+
+        return search.HasFound ? leadership.FullDisk(reason) : null;
+    }
 
     /// <summary>
     /// Chooses the timestamp to read. Afterwards no new commit can get a timestamp at or below <paramref name="at"/>.
@@ -386,7 +421,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         if (asOf.IsZero)
         {
             at = proposals.OldestRecord is { } oldest ? oldest.Previous : _replica.Clock.Now();
-            return key.IsEmpty && MayShowExpiredKeys(out var stuck) ? leadership.FullDisk(stuck) : null;
+            return null;
         }
 
         if (!_replica.Store.CanReadAt(asOf))
@@ -395,10 +430,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             return RangeFailures.Invalid($"{asOf} is too far ahead of this node's clock");
         if (!IsPending(asOf) || !(key.IsEmpty || proposals.MayChange(key)))
             return null;
-
-        // Full followers may refuse the record for hours, and a read that waited here would outlast its caller.
-        if (leadership.Log?.Room.FullQuorumReason is { } full)
-            return leadership.FullDisk(full);
+        if (proposals.StuckReason is { } stuck)
+            return leadership.FullDisk(stuck);
         ready = proposals.WhenCommitted();
         return null;
     }

@@ -336,6 +336,13 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             RetryAfter = DiskFullRetry,
         };
 
+    /// <summary>The response to a request whose record is logged here, and which full followers refuse.</summary>
+    public Failure Undecided(string reason) =>
+        Failure.Unknown(ErrorCode.OutcomeUnknown, $"range {Range} has logged the write, but {reason}") with
+        {
+            RetryAfter = DiskFullRetry,
+        };
+
     private bool IsOutrun => !IsSystem && (Replica.Options.Memory.IsFlushBehind || Replica.HasTooManyRuns);
 
     private async ValueTask<T> AfterWaitAsync<TRequest, T>(TRequest request, Func<TRequest, ValueTask<T>> write)

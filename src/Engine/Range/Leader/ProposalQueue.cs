@@ -98,6 +98,12 @@ internal sealed class ProposalQueue(Leadership leadership)
         }
     }
 
+    /// <summary>
+    /// Why the pending records may stay pending for hours; null if nothing says so. Nothing may begin to wait for them
+    /// then, because it would stay in this leader's memory after its caller has left.
+    /// </summary>
+    public string? StuckReason => HasRecords ? leadership.Log?.Room.FullQuorumReason : null;
+
     /// <summary>Whether a pending record may give a key a new intent, or a version that is not final.</summary>
     public bool MayChange(ReadOnlyMemory<byte> key)
     {
@@ -260,11 +266,19 @@ internal sealed class ProposalQueue(Leadership leadership)
     public Task<WriteResult> Repeat(Proposal original, WriteResult result)
     {
         Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        if (StuckReason is { } stuck)
+            return Task.FromResult(WriteResult.Failed(leadership.Undecided(stuck)));
         var repeated = new Proposal(original.Lsn, original.Timestamp, writes: null, result) { SharesRecord = true };
         _pending.Enqueue(repeated);
         leadership.Log!.Hurry();
         return repeated.Task;
     }
+
+    /// <summary>Lets a request begin anew once a pending record is committed or given up.</summary>
+    public Attempted<T> After<T>(Proposal pending, Func<Failure, T> failed) =>
+        StuckReason is { } stuck
+            ? new(new(failed(leadership.Undecided(stuck))), Blocked: null)
+            : Attempted<T>.After(pending.Task);
 
     /// <summary>Returns the pending record of another attempt of a write; null if there is none.</summary>
     public Proposal? FindAttempt(WriteId id, bool isRepetition)
@@ -292,14 +306,11 @@ internal sealed class ProposalQueue(Leadership leadership)
     {
         Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
 
-        // Full followers may refuse the proposal for hours, and the answer would stay here after its caller has left.
-        // But a refusal says that nothing was applied, so it must not replace an unknown outcome.
-        if (
-            dependsOnProposal
-            && result.Failure is not { Outcome: Outcome.Unknown }
-            && leadership.Log!.Room.FullQuorumReason is { } full
-        )
-            return new(WriteResult.Failed(leadership.FullDisk(full)));
+        // A refusal says that nothing was applied, so it must not replace an unknown outcome.
+        if (dependsOnProposal && StuckReason is { } stuck)
+            return new(
+                result.Failure is { Outcome: Outcome.Unknown } ? result : WriteResult.Failed(leadership.FullDisk(stuck))
+            );
         return dependsOnProposal ? new(WaitFor(result))
             : leadership.Log!.MayAnswer(_replica.Clock.Last) ? new(result)
             : new(ConfirmAsync(result));

@@ -191,6 +191,6 @@ internal sealed class ScanPage : IRowSink
         );
     }
 
-    private bool Passes(ReadOnlyMemory<byte> routingKey) =>
+    public bool Passes(ReadOnlyMemory<byte> routingKey) =>
         Request.Filter is not { } filter || filter.Contains(RoutingKey.ToUserKey(_partitioning, routingKey).Span);
 }

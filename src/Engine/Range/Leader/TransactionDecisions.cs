@@ -278,7 +278,7 @@ internal sealed class TransactionDecisions
         }
 
         if (_ahead.FindResolve(transaction) is { } resolving)
-            return Attempted<RangeDecision>.After(resolving.Task);
+            return _proposals.After(resolving, RangeDecision.Failed);
 
         // The outcome of a settled commit may no longer be stored. If the transaction is still prepared somewhere, its
         // commit is not settled and therefore known.
@@ -324,7 +324,7 @@ internal sealed class TransactionDecisions
         if (FindPrepared(transaction) is not null)
             return (RangeDecision?)null;
         if (_ahead.FindResolve(transaction) is { } resolving)
-            return Attempted<RangeDecision?>.After(resolving.Task);
+            return _proposals.After<RangeDecision?>(resolving, RangeDecision.Failed);
         if (State.FindDecision(transaction) is { } decision)
             return new RangeDecision { Outcome = decision == Resolution.Fence ? null : decision };
         if (State.Commits.MayHaveForgotten(transaction))
@@ -346,7 +346,7 @@ internal sealed class TransactionDecisions
     private Attempted<Failure?> Close()
     {
         if (_ahead.FindResolve(TransactionId.None) is { } closing)
-            return Attempted<Failure?>.After(closing.Task);
+            return _proposals.After<Failure?>(closing, failure => failure);
 
         // The anchors of transactions that are prepared here decide them. A pending commit is applied before the
         // closing record.

@@ -38,7 +38,10 @@ internal readonly record struct WriteAttempts(WriteId Id, bool HasKey)
         if (failure.Outcome == Outcome.Unknown)
         {
             next = this with { Unanswered = Unanswered ?? failure };
-            return failure.Code == ErrorCode.OutcomeUnknown && (HasKey || !Id.IsNone) ? null : result;
+
+            // A leader that names a pause has the write's record, and cannot commit it for lack of room.
+            var mayFindOut = failure is { Code: ErrorCode.OutcomeUnknown, RetryAfter: null } && (HasKey || !Id.IsNone);
+            return mayFindOut ? null : result;
         }
 
         if (result.IsIdUnusable && (Unanswered is null || HasKey))

@@ -109,6 +109,9 @@ internal sealed class OneRangeTransaction(
         {
             case null:
                 return _route is null ? State.Spread : Answer(Completed(result));
+            case { Outcome: Outcome.Unknown, RetryAfter: not null }:
+                // The leader has the record of an earlier request, and cannot commit it for lack of room.
+                return Answer(result);
             case { Outcome: Outcome.Unknown } when _route is { } route:
                 (_doubted, _doubtedKeyspace) = (route.Range.Id, route.Map.Keyspace.CreatedAt);
                 return State.InDoubt;
