@@ -22,6 +22,12 @@ internal sealed class Exchange
     /// <summary>Most further leaves in one request.</summary>
     private const int MaxFurtherLeaves = 1024;
 
+    /// <summary>
+    /// How much faster than other states those of a copy may travel. A node's four copies then reach the default rate
+    /// of a strong range's snapshot.
+    /// </summary>
+    private const int CopySpeedup = 2;
+
     private readonly EventualReplica _replica;
     private readonly ReplicaDescriptor _partner;
     private readonly IEventualTransport _transport;
@@ -155,7 +161,7 @@ internal sealed class Exchange
             var next = page.IsLast ? null : ReadPageAsync(page.Items[^1].Key);
             Taken(await _replica.MergeAsync(new(_replica.Id, _configuration, epoch, page.Items)));
             _report = _report with { Differing = _report.Differing + page.Items.Length };
-            await CountStatesAsync(page.Items, fetched: page.Items.Length, sent: 0);
+            await CountStatesAsync(page.Items, fetched: page.Items.Length, sent: 0, CopySpeedup);
             if (next is null)
                 return;
             page = await next;
@@ -301,7 +307,7 @@ internal sealed class Exchange
         await _throttle.PassAsync(bytes, _cancellationToken);
     }
 
-    private async Task CountStatesAsync(KeyState[] states, int fetched, int sent)
+    private async Task CountStatesAsync(KeyState[] states, int fetched, int sent, int speedup = 1)
     {
         var bytes = states.Sum(state => (long)state.Key.Length + state.State.Length);
         _report = _report with
@@ -310,7 +316,7 @@ internal sealed class Exchange
             Sent = _report.Sent + sent,
             StateBytes = _report.StateBytes + bytes,
         };
-        await _throttle.PassAsync(bytes, _cancellationToken);
+        await _throttle.PassAsync(bytes / speedup, _cancellationToken);
     }
 
     private T Answered<T>(T? answer, Func<T, EventualOutcome> outcome)
