@@ -29,7 +29,7 @@ internal sealed class RepairSchedule
             (_isRequested, _notBefore) = (true, 0);
     }
 
-    /// <summary>A replica of another region has missed a state, and no hint has it.</summary>
+    /// <summary>Another replica has missed a state, and no hint has it.</summary>
     public void NoteMissed()
     {
         lock (_gate)
