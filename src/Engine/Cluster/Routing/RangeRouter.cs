@@ -26,6 +26,9 @@ internal sealed partial class RangeRouter(
 {
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(250));
 
+    /// <summary>A full disk lasts long, and the attempts of many requests would slow down the reads.</summary>
+    private static readonly Backoff SlowPauses = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
+
     /// <summary>
     /// A retry wants a newer view, and does not depend on it: the range may be led again while the catalog is not.
     /// </summary>
@@ -195,7 +198,9 @@ internal sealed partial class RangeRouter(
                         return T.Failed(retries.GiveUp(TooManyWait(Explain(found, needs))));
                 }
 
-                if (next == NextStep.GiveUp || !await TryWaitAsync(next, failed, budget, cancellationToken))
+                var isSlow = outage is not null && failure.RetryAfter > RangeWaits.RetryAfter && _waits.AreMany;
+                var pauses = isSlow ? SlowPauses : Pauses;
+                if (next == NextStep.GiveUp || !await TryWaitAsync(next, pauses, failed, budget, cancellationToken))
                     return T.Failed(retries.GiveUp(failure));
             }
         }
@@ -216,6 +221,7 @@ internal sealed partial class RangeRouter(
     /// <summary>Waits as the next step asks. Returns false if no time is left for an attempt after that.</summary>
     private async ValueTask<bool> TryWaitAsync(
         NextStep next,
+        Backoff pauses,
         int failed,
         TimeBudget budget,
         CancellationToken cancellationToken
@@ -223,7 +229,7 @@ internal sealed partial class RangeRouter(
     {
         if (next is not (NextStep.Pause or NextStep.PauseAndRefresh))
             return true;
-        if (!await budget.TryPauseAsync(Pauses.After(failed, nodes.Random.NextDouble()), cancellationToken))
+        if (!await budget.TryPauseAsync(pauses.After(failed, nodes.Random.NextDouble()), cancellationToken))
             return false;
         if (next == NextStep.PauseAndRefresh)
             await catalog.TryRefreshAsync(budget.AtMost(RefreshTimeout), time, cancellationToken);

@@ -22,9 +22,14 @@ internal sealed class RangeWaits(TimeProvider time)
     /// <summary>What a refused caller should wait at least, so that its retries cost less than its waiting.</summary>
     public static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
 
+    /// <summary>So many requests may make several attempts a second each, even if none can succeed soon.</summary>
+    private const int FewWaiting = 32;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<Needed, Outage> _outages = [];
     private int _waiting;
+
+    public bool AreMany => Volatile.Read(ref _waiting) > FewWaiting;
 
     /// <summary>Counts a request until <see cref="Leave"/>.</summary>
     /// <param name="ranges">The ranges that it needs.</param>
