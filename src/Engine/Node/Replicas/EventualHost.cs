@@ -3,6 +3,7 @@ using GrainDb.Engine.Memory;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -12,7 +13,7 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Engine.Replicas;
 
 /// <summary>
-/// This node's eventual replicas. One whose files are damaged is not opened again while the process runs.
+/// This node's eventual replicas. One whose files are damaged is not opened again, unless its log is salvaged.
 /// One whose directory was missing is, when that comes back.
 /// <c>DamagedPartitions</c> decides when another one, of a new incarnation, may take its place.
 /// </summary>
@@ -48,6 +49,7 @@ internal sealed class EventualHost(
             {
                 Detail = $"range {range} is broken on node {node.Name}: {slot.Problem}",
                 IsDamagedPartition = true,
+                Lsn = slot.Damage?.Remains ?? Lsn.Zero,
             }
             : report;
     }
@@ -113,6 +115,30 @@ internal sealed class EventualHost(
             : new(EventualOutcome.UnknownReplica, "");
     }
 
+    /// <summary>
+    /// Lets a lost replica open with what remains of its log. It may lose acknowledged writes, and its epoch and floor.
+    /// So this takes an operator's consent, and a partition without another member.
+    /// </summary>
+    /// <returns>False if nothing remains, or the replica is not lost. Nothing was changed.</returns>
+    /// <exception cref="IOException">The call may be repeated.</exception>
+    public async Task<bool> TrySalvageAsync(RangeId range, Guid replica)
+    {
+        var slot = SlotOf(range);
+        using var locked = await slot.Lock.EnterAsync();
+        if (
+            slot is not { Life.IsLost: true, Damage.Cause: { } cause }
+            || Storage.FindReplica(range) is not { } entry
+            || entry.Id != replica
+            || !await Scheduler.RunAsync(() =>
+                Storage.Tails.TrySalvage(range, entry, Storage.DirectoryOf(range), cause)
+            )
+        )
+            return false;
+        slot.IsJustSalvaged = true;
+        slot.Life.FilesReturned();
+        return true;
+    }
+
     public override async Task OpenAsync(RangeId range, Guid replica) => await FindAsync(range, replica);
 
     protected override EventualSlot NewSlot(RangeId range) =>
@@ -153,7 +179,22 @@ internal sealed class EventualHost(
         slot.LacksRoom = !memory.AskForRoom(runs.MayBegin ? 0 : bytes);
         if (slot.LacksRoom)
             throw new IOException(memory.DescribeNoRoom(bytes)); // so its life takes it for passing
-        slot.Replica = Opener.OpenEventualReplica(slot.Range, Scheduler.Schedule);
+        slot.Damage = null;
+        try
+        {
+            slot.Replica = Opener.OpenEventualReplica(slot.Range, Scheduler.Schedule);
+            slot.IsJustSalvaged = false;
+        }
+        catch (WalCorruptionException damage) when (damage is not (UnknownFormatException or { LacksAllFiles: true }))
+        {
+            if (
+                !slot.IsJustSalvaged
+                && Storage.FindReplica(slot.Range) is { IsOpened: true } entry
+                && Storage.Tails.FindRemains(slot.Range, entry) is { Value: > 0 } remains
+            )
+                slot.Damage = new(damage, remains);
+            throw;
+        }
     }
 
     protected override Task EndServiceAsync(EventualSlot slot) =>

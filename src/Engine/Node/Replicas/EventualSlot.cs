@@ -7,6 +7,7 @@ using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replicas;
 
@@ -27,6 +28,12 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
 
     /// <summary>Whether the last attempt to open the replica found no memory for it.</summary>
     public volatile bool LacksRoom;
+
+    /// <summary>What the last opening has found, if a salvage would keep some of the log; otherwise null.</summary>
+    public volatile LogDamage? Damage;
+
+    /// <summary>Whether no opening has succeeded since a salvage. Another salvage would not help either.</summary>
+    public volatile bool IsJustSalvaged;
 
     public override ILoggedReplica? Logged => Replica;
 
@@ -104,4 +111,8 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
         Replica = null;
         return scheduler.RunAsync(replica.CloseAsync).Unwrap();
     }
+
+    /// <param name="Cause">Why the log does not open.</param>
+    /// <param name="Remains">The last record that a salvage would keep.</param>
+    internal sealed record LogDamage(WalCorruptionException Cause, Lsn Remains);
 }

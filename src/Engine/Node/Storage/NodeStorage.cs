@@ -97,7 +97,7 @@ internal sealed class NodeStorage
     private ReplicaManifest Manifest =>
         _manifest ?? throw new InvalidOperationException("the data directory is not open");
 
-    private Tails Tails => _tails ?? throw new InvalidOperationException("the data directory is not open");
+    public Tails Tails => _tails ?? throw new InvalidOperationException("the data directory is not open");
 
     /// <summary>Where the replica of a range has its files, in the data directory of a node.</summary>
     public static string DirectoryOf(string node, RangeId range) => Path.Combine(node, RangesName, range.ToString());
@@ -311,6 +311,22 @@ internal sealed class NodeStorage
         var aside = AsidePathOf(range, entry.Id);
         Keep(range, WalFileNames.IsAside, aside);
         NodeStorageLog.AsideKept(_logger, range, aside);
+    }
+
+    /// <summary>
+    /// Moves what a salvage has put aside out of the directory of an eventual replica, which a move would delete.
+    /// </summary>
+    public void MoveAsideOut(RangeId range)
+    {
+        var directory = DirectoryOf(range);
+        if (!LogDiscard.HasAside(Files, directory))
+            return;
+        var aside = AsidePathOf(range, _newId());
+        Keep(range, WalFileNames.IsAside, aside);
+        NodeStorageLog.AsideKept(_logger, range, aside);
+        foreach (var name in Files.ListFiles(directory).Where(WalFileNames.IsAside))
+            Files.Delete(Path.Combine(directory, name));
+        Files.SyncDirectory(directory);
     }
 
     /// <summary>Deletes everything about a deleted range. Its replica must not be in use.</summary>

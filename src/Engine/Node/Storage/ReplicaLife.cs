@@ -130,7 +130,7 @@ internal sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews
     /// <summary>The replica gave up its state, and answers nothing until it is opened again.</summary>
     public void RanOutOfMemory() => BreakWith(Remedy.Reopen, LifeNews.OutOfMemory, OutOfMemory.Reason);
 
-    /// <summary>The files that it <see cref="AwaitsFiles">awaited</see> are there.</summary>
+    /// <summary>The files that it <see cref="AwaitsFiles">awaited</see> are there, or its log is salvaged.</summary>
     internal void FilesReturned() =>
         (_remedy, _reopenedAt, _lacksFiles, _hasDiskFailed) = (Remedy.Reopen, null, false, true);
 

@@ -3,6 +3,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Storage;
@@ -112,8 +113,9 @@ internal sealed class Tails(
         ShortLog.Accept(files, replica, loss, AsidePathOf(range, replica), () => NoteLoss(range, loss));
 
     /// <summary>
-    /// Takes the vote of a strong replica whose opening has found damage, and lets its log open with what remains. That
-    /// includes a parked tail which follows without a gap. The journal must have no tail of the replica.
+    /// Lets a log whose opening has found damage open with what remains. That includes a parked tail which follows
+    /// without a gap. A strong replica loses its vote, and an eventual one gets a new actor. The journal must have no
+    /// tail of the replica.
     /// </summary>
     /// <returns>False if nothing remains, or the promise is lost too. Nothing was changed.</returns>
     /// <exception cref="IOException">The call may be repeated.</exception>
@@ -123,10 +125,9 @@ internal sealed class Tails(
         if (damage is UnknownFormatException or { LacksAllFiles: true })
             return false;
 
-        // The opening has read a parked tail before, and has given up one that is damaged.
-        using var tail = entry.HasParkedTail ? JournalTail.ReadParked(files, PathOf(range)).ToBatch() : new();
+        using var tail = ReadParked(range, entry);
         var remains = new LogRemains(files, directory, range, entry.Id, tail.Bytes);
-        if (!remains.IsUsable || !ReplicaFiles.HasSoundPromise(remains))
+        if (!remains.IsUsable || !(entry.IsEventual || ReplicaFiles.HasSoundPromise(remains)))
             return false;
         if (tail.Last > remains.LastLsn)
             KeepCopy(range, entry.Id);
@@ -134,11 +135,20 @@ internal sealed class Tails(
         {
             // The note also keeps the parked tail from being written over the new segments.
             NoteLoss(range, damage);
-            ReplicaFiles.GiveVoteUp(files, directory, range, entry.Id);
+            if (!entry.IsEventual)
+                ReplicaFiles.GiveVoteUp(files, directory, range, entry.Id);
         }
 
         new LogSalvage(remains).Run();
         return true;
+    }
+
+    /// <summary>The last record that <see cref="TrySalvage"/> would keep; zero for none. It only reads.</summary>
+    public Lsn FindRemains(RangeId range, ReplicaManifest.Entry entry)
+    {
+        using var tail = ReadParked(range, entry);
+        var remains = new LogRemains(files, DirectoryOf(range), range, entry.Id, tail.Bytes);
+        return remains.IsUsable ? remains.LastLsn : Lsn.Zero;
     }
 
     /// <summary>Deletes a tail that no replica needs.</summary>
@@ -184,6 +194,10 @@ internal sealed class Tails(
             return false; // whoever needs the replica meets the error again, and reports it
         }
     }
+
+    /// <summary>The opening has read a parked tail before, and has given up one that is damaged.</summary>
+    private WalBatch ReadParked(RangeId range, ReplicaManifest.Entry entry) =>
+        entry.HasParkedTail ? JournalTail.ReadParked(files, PathOf(range)).ToBatch() : new();
 
     private void NoteLoss(RangeId range, WalCorruptionException damage)
     {

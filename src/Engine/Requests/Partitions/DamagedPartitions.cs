@@ -87,19 +87,27 @@ internal sealed class DamagedPartitions(
             await catalog.UpdateAsync(now => GivenUpReplica.End(now, ended), stopping);
     }
 
-    /// <returns>Whether the replica is durably sound now. One that is set aside ends its consent by its row.</returns>
+    /// <returns>
+    /// Whether the replica is durably sound now. One that is set aside ends its consent by its row, and a salvaged one
+    /// in the next round.
+    /// </returns>
     private async Task<bool> TryGiveUpAsync(GivenUpReplica consent, CancellationToken stopping)
     {
         var (range, id) = (consent.Partition, consent.Replica.Id);
-        if (partitions.Find(range) is null)
+        if (partitions.Find(range) is not { } partition)
             return false;
         if (await host.FindAsync(range, id) is not { } replica)
         {
-            if (host.IdOf(range) == id && host.FindSlot(range) is { Life.IsLost: true })
+            if (host.IdOf(range) != id || host.FindSlot(range) is not { Life.IsLost: true })
+                return false;
+
+            // Other members may have forgotten tombstones that the log has lost, so its values would come back.
+            if (partition.Configuration.Members is not [_] || !await host.TrySalvageAsync(range, id))
                 await host.SetAsideIfLostAsync(range, id, () => Announce(range, id));
             return false;
         }
 
+        files.MoveAsideOut(range);
         var slot = host.FindSlot(range);
         return slot?.Checkpoints is { } checkpoints
             && (!replica.HasDamagedRun || await replica.TryGiveUpDamageAsync(Progress, KeepDamaged))

@@ -73,9 +73,12 @@ internal sealed class StrandedPartitions(
                 throw Refusal($"partition {range.Id} may have a sound replica, which is not in use: {report.Detail}");
         }
 
-        var source = members.Find(each =>
-            each.Report is { State: not ReplicaState.Broken } and not { Eventual.IsJoined: false }
-        );
+        // An only replica keeps what remains of its damaged log, and reports the last record of that.
+        var source = members is [{ Report: { State: ReplicaState.Broken, Lsn.Value: > 0 } } only]
+            ? only
+            : members.Find(each =>
+                each.Report is { State: not ReplicaState.Broken } and not { Eventual.IsJoined: false }
+            );
         return new(
             range,
             damaged.ConvertAll(each => each.Replica),

@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Wal;
 /// <summary>
 /// What remains of a damaged log that is not open: its newest sound checkpoint, and the sound records that follow that
 /// without a gap. It only reads; <see cref="LogSalvage"/> makes a log of it. The log's timestamps must grow with its
-/// LSNs, as those of a strong range do.
+/// LSNs, as those of a replica do.
 /// </summary>
 internal sealed class LogRemains
 {

@@ -3,8 +3,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Turns what remains of a damaged log into a sound one, which begins behind its checkpoint. The owner must have given
-/// up its vote durably. The steps: (1) Write a new segment for each piece, the last one first. (2) Put the other
+/// Turns what remains of a damaged log into a sound one, which begins behind its checkpoint. The owner must have noted
+/// its loss durably. The steps: (1) Write a new segment for each piece, the last one first. (2) Put the other
 /// segments aside, and the checkpoints that the log does not reach. (3) Lower the slot.
 /// <para>
 /// It needs no intent: the files have the same remains after each step. So after a crash the log either opens with
