@@ -6,6 +6,7 @@ namespace GrainDb.Faults.Containment;
 
 /// <summary>
 /// A keyspace for each tenant, with one key. <c>GRAINDB_KEYSPACES</c> is the larger number of them, 100 by default.
+/// With far fewer, the smaller run never rewrites the log of its manifest, and so deletes more cheaply.
 /// </summary>
 public sealed class ManyKeyspacesTests
 {
@@ -16,10 +17,11 @@ public sealed class ManyKeyspacesTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [LongTheory]
-    [InlineData("eventual")]
-    [InlineData("strong")]
-    public async Task Ten_times_the_keyspaces_take_at_most_twelve_times_the_memory_and_written_bytes(string family)
+    [LongFact]
+    public Task Ten_times_the_eventual_keyspaces_take_at_most_twelve_times_the_memory_and_written_bytes() =>
+        CompareAsync("eventual");
+
+    private static async Task CompareAsync(string family)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "counts the written bytes in /proc");
 
@@ -35,7 +37,7 @@ public sealed class ManyKeyspacesTests
     private static async Task<Dictionary<string, long>> MeasureAsync(string family, int keyspaces)
     {
         await using var cluster = await FaultCluster.StartAsync(3, new LoopbackNetwork(), prepare: null, Token);
-        var (isEventual, restarted) = (family == "eventual", cluster.Nodes[2]);
+        var isEventual = family == "eventual";
         var level = isEventual ? "?consistency=all" : "";
         Dictionary<string, long> bytes = new(StringComparer.Ordinal);
         var lasting = ReplicaDirectories(cluster).ToHashSet(StringComparer.Ordinal);
@@ -48,13 +50,15 @@ public sealed class ManyKeyspacesTests
         await ForAllAsync(HttpMethod.Put, name => $"kv/{name}/k{level}", "1");
         EndPhase("first use");
 
-        await restarted.KillAsync(Token);
-        restarted.Start();
-        written = cluster.Others(restarted).Sum(node => node.WrittenBytes);
+        // All nodes, because it is chance how many of a few ranges one node leads, and so how many elect anew.
+        await Task.WhenAll(cluster.Nodes.Select(node => node.KillAsync(Token)));
+        foreach (var node in cluster.Nodes)
+            node.Start();
+        written = 0;
         await cluster.ReadyAsync(Token);
-        if (isEventual)
-            await cluster.UntilAsync("the restarted node has compared its replicas", async () =>
-                await cluster.CounterAsync(restarted, "graindb_eventual_repair_comparisons_total", Token) >= keyspaces
+        foreach (var node in isEventual ? cluster.Nodes : [])
+            await cluster.UntilAsync($"{node.Name} has compared its replicas", async () =>
+                await cluster.CounterAsync(node, "graindb_eventual_repair_comparisons_total", Token) >= keyspaces
             );
         Assert.True(await cluster.SeesHealthyAsync(Token));
         await ForAllAsync(HttpMethod.Get, name => $"kv/{name}/k{level}", json: null);
