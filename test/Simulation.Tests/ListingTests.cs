@@ -1,4 +1,8 @@
+using System.Text;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Transactions;
+using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Eventual;
 
@@ -21,5 +25,40 @@ public sealed class ListingTests
         Assert.Empty(results.SelectMany(result => result.Violations, (result, each) => $"seed {result.Seed}: {each}"));
         Progress.Exceeds(seeds, results.Sum(result => result.Listings), "listings");
         Progress.Exceeds(4 * seeds, results.Sum(result => result.LoadedRows), "loaded rows");
+    }
+
+    /// <summary>Eight partitions at a time would take 32 turns, each of at least two round trips.</summary>
+    [Fact, OnlyInCi]
+    public void A_load_of_many_distant_partitions_ends_within_one_attempt_of_a_client()
+    {
+        var profile = new EventualProfile { Options = new(), CareInterval = TimeSpan.FromHours(1) };
+        using var cluster = new SimulatedCluster(new(seed: 1, Trace.None), profile.ToCluster());
+        cluster.Create(
+            new KeyspaceDescriptor
+            {
+                Name = "many",
+                Family = KeyspaceFamily.Eventual,
+                Partitioning = KeyspacePartitioning.Hash,
+                Partitions = 256,
+                ReplicationFactor = 3,
+                Conflict = ConflictPolicy.Siblings,
+            }
+        );
+        cluster.RefreshViews();
+        var builder = new PackedWritesBuilder("many");
+        for (var key = 1000; key < 2000; key++)
+            builder.Put(Encoding.UTF8.GetBytes($"{key}"), "1"u8);
+        var (rows, timeout) = (builder.Build(), TimeSpan.FromSeconds(5));
+        cluster.Network.Faults = new() { Delay = TimeSpan.FromMilliseconds(75) };
+        int[]? existing = null;
+
+        cluster.Begin(cluster.Running.First(), async node =>
+        {
+            var loads = node.Node.Partitions.Loads;
+            existing = await loads.LoadAsync(rows, EventualLevel.Quorum, default, timeout, CancellationToken.None);
+        });
+
+        Assert.True(cluster.Until(() => existing is not null, timeout), "the load has failed, or is not done");
+        Assert.Empty(cluster.World.Failures);
     }
 }

@@ -25,8 +25,14 @@ internal sealed class EventualLoads(
     TimeProvider time
 ) : IEventualLoads
 {
-    /// <summary>With more, the chunks would only wait at the replicas, and delay other writes.</summary>
-    private const int MaxPartitionsAtOnce = 8;
+    /// <summary>More large chunks would only wait at the replicas, and delay other writes.</summary>
+    private const int UsualPartitionsAtOnce = 8;
+
+    /// <summary>
+    /// Each partition costs two round trips, however few rows it gets, and a retry begins with the first one again. So
+    /// a frame for many partitions works on more of them at once, or it might never end within its timeout.
+    /// </summary>
+    private const int MaxPartitionsInTurn = 8;
 
     /// <summary>A replica takes no other write while it evaluates a chunk.</summary>
     private const int MaxChunkRows = 1000;
@@ -48,7 +54,7 @@ internal sealed class EventualLoads(
         var waiting = new ConcurrentQueue<IGrouping<RangeId, int>>(
             Enumerable.Range(0, rows.Count).GroupBy(row => map.Find(map.RoutingKeyOf(rows.KeyAt(row)).Span).Id)
         );
-        var workers = Math.Min(MaxPartitionsAtOnce, waiting.Count);
+        var workers = Math.Max(UsualPartitionsAtOnce, (waiting.Count + MaxPartitionsInTurn - 1) / MaxPartitionsInTurn);
         await Task.WhenAll(Enumerable.Range(0, workers).Select(_ => WorkAsync()).ToList());
         return load.Conclude();
 
