@@ -1,3 +1,6 @@
+using System.Net;
+using GrainDb.Client.Http;
+
 namespace GrainDb.Client.Tests;
 
 public sealed class DataTypeTests(ClusterFixture fixture)
@@ -20,6 +23,22 @@ public sealed class DataTypeTests(ClusterFixture fixture)
         Assert.Equal(["a", "ü\"\n"], (await sets.GetAsync("set", Ending)).Order());
         await sets.DeleteAsync("set", Ending);
         Assert.Empty(await sets.GetAsync("set", Ending));
+    }
+
+    [Fact]
+    public async Task Writes_of_sets_and_maps_get_no_content_back()
+    {
+        var posts = new PostRecorder();
+        using var db = new GrainDbClient(
+            new Transport(ClusterFixture.OptionsFor(fixture.Cluster), posts, TimeProvider.System)
+        );
+
+        await db.Sets("tags").AddAsync("minimal", ["a", "b"], Ending);
+        await db.Sets("tags").RemoveAsync("minimal", ["a"], Ending);
+        await db.Maps<int>("profiles").SetAsync("minimal", "age", 36, Ending);
+
+        Assert.Equal(Enumerable.Repeat(HttpStatusCode.NoContent, 3), posts.Successes);
+        Assert.Equal(["b"], await db.Sets("tags").GetAsync("minimal", Ending));
     }
 
     [Fact]
@@ -120,5 +139,21 @@ public sealed class DataTypeTests(ClusterFixture fixture)
             ).Code
         );
         await Assert.ThrowsAsync<InvalidOperationException>(() => _db.Sets("hits").DeleteAsync("kind", Ending));
+    }
+
+    private sealed class PostRecorder() : DelegatingHandler(new SocketsHttpHandler())
+    {
+        public List<HttpStatusCode> Successes { get; } = [];
+
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
+        {
+            var response = await base.SendAsync(request, cancellationToken);
+            if (request.Method == HttpMethod.Post && response.IsSuccessStatusCode)
+                Successes.Add(response.StatusCode);
+            return response;
+        }
     }
 }
