@@ -99,7 +99,7 @@ internal sealed class S3Upload : BucketUpload
             }
         });
 
-    /// <returns>False if the store knows no conditions.</returns>
+    /// <returns>False if the store knows no conditions, as is said of Google Cloud Storage and Backblaze B2.</returns>
     private bool TryComplete(List<PartETag> parts, string? condition) =>
         _calls.Run($"complete {Key}", BucketTimes.Completion, async (s3, token) =>
         {

@@ -16,7 +16,8 @@ internal sealed record PartRules(string Store, int MaxParts, bool MustUseAllPart
     private const int MinSize = 8 << 20;
 
     /// <summary>
-    /// Some stores need equal parts, so their size is chosen beforehand. It allows four times the expected bytes.
+    /// Some stores, such as Cloudflare's R2, need equal parts, so their size is chosen beforehand. It allows four times
+    /// the expected bytes.
     /// </summary>
     public int SizeFor(long expectedBytes) => (int)Math.Clamp(4 * expectedBytes / MaxParts, MinSize, MaxSize);
 

@@ -38,6 +38,7 @@ internal abstract class BucketUpload : IBackupUpload
                 throw;
         }
 
+        // Amazon's S3 is said to respond with 200 to a completion that then fails, so the metadata must confirm it.
         if (FindStoredId() is var stored && stored != BackupId)
             throw new BackupStoreException(
                 $"cannot complete {Key}: " + (stored is null ? "the store has not stored it" : StoreRefusal.NameTaken)
