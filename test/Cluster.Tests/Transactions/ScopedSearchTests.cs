@@ -97,7 +97,7 @@ public sealed class ScopedSearchTests
     {
         await _ranges.Cache.RefreshAsync(Token);
         var id = Signed(Writer);
-        _ranges.Meta.Put(MetaRows.DeletedCommitsKey, _ranges.Cache.Current!.DeletedCommits.With(name, id.Began.Next));
+        _ranges.Meta.Put(MetaRows.DeletedCommitsKey, DeletedCommitsRow.Empty.With(name, id.Began.Next));
         _ranges.Time.Advance(TransactionDeadline.Span + TimeSpan.FromSeconds(1));
 
         Assert.Equal(expected, (await _search.FindDecisionAsync(id, Writer, Patience, Token))!.Status);

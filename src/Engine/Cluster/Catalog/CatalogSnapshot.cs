@@ -147,9 +147,9 @@ internal sealed class CatalogSnapshot
 
         public RevokedKeysRow RevokedKeys { get; set; } = new([]);
 
-        public DeletedCommitsRow DeletedCommits { get; set; } = new([], Timestamp.Zero);
+        public DeletedCommitsRows DeletedCommits { get; } = new(MetaRows.DeletedCommitsKey);
 
-        public DeletedCommitsRow DeletedKeyspaces { get; set; } = new([], Timestamp.Zero);
+        public DeletedCommitsRows DeletedKeyspaces { get; } = new(MetaRows.DeletedKeyspacesKey);
     }
 
     /// <summary>Version of the catalog row: grows with every change of anything in the catalog.</summary>
@@ -179,10 +179,10 @@ internal sealed class CatalogSnapshot
 
     public RevokedKeysRow RevokedKeys { get; }
 
-    public DeletedCommitsRow DeletedCommits { get; }
+    public DeletedCommitsRows DeletedCommits { get; }
 
     /// <summary>When the last keyspaces were deleted (<see cref="LostIdempotencyKeys"/>).</summary>
-    public DeletedCommitsRow DeletedKeyspaces { get; }
+    public DeletedCommitsRows DeletedKeyspaces { get; }
 
     /// <summary>Operations that run, and the last that ended.</summary>
     public IReadOnlyList<OperationRow> Operations { get; }
@@ -464,10 +464,12 @@ internal sealed class CatalogSnapshot
                     known.RevokedKeys = row.As<RevokedKeysRow>();
                     break;
                 case "" when key == MetaRows.DeletedCommitsKey:
-                    known.DeletedCommits = row.As<DeletedCommitsRow>();
+                case MetaRows.DeletedCommitsKey + "/":
+                    known.DeletedCommits.Add(row);
                     break;
                 case "" when key == MetaRows.DeletedKeyspacesKey:
-                    known.DeletedKeyspaces = row.As<DeletedCommitsRow>();
+                case MetaRows.DeletedKeyspacesKey + "/":
+                    known.DeletedKeyspaces.Add(row);
                     break;
                 case MetaRows.KeyspacePrefix:
                     known.Keyspaces.Add(row.As<KeyspaceRow>());

@@ -21,7 +21,7 @@ internal static class LostIdempotencyKeys
     ) =>
         gone.Name.StartsWith("system.", StringComparison.Ordinal)
             ? []
-            : [MetaChange.Put(MetaRows.DeletedKeyspacesKey, view.DeletedKeyspaces.With(gone.Name, now))];
+            : [view.DeletedKeyspaces.Note(view, gone.Name, now)];
 
     /// <summary>Returns the answer to a repetition whose key was not found; null if no key can be lost.</summary>
     /// <param name="view">The catalog.</param>

@@ -150,10 +150,7 @@ internal sealed partial class KeyspaceJob(
         foreach (var row in LostIdempotencyKeys.RowsOfDeletion(snapshot, keyspace, clock.Now()))
             yield return row;
         if (!lastCommit.IsZero)
-            yield return MetaChange.Put(
-                MetaRows.DeletedCommitsKey,
-                snapshot.DeletedCommits.With(keyspace.Name, lastCommit)
-            );
+            yield return snapshot.DeletedCommits.Note(snapshot, keyspace.Name, lastCommit);
     }
 
     private async Task FinishAsync(string name, CancellationToken stopping)
