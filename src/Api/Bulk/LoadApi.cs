@@ -21,6 +21,11 @@ internal sealed class LoadApi(IEventualLoads loads, IKeyspaceDirectory directory
         var headers = context.Request.Headers;
         var parameters = QueryParameters.Read(context, Consistency.Parameter);
         KeyRequest.RefuseUnsupportedHeaders(headers);
+        if (EntityTags.AreSent(headers))
+            throw BadInput.Unsupported(
+                "A load does not support If-Match and If-None-Match. "
+                    + "To leave out keys that exist, set flag 1 of the frame."
+            );
         IdempotencyKey.Refuse(headers, "a repeated load replaces the values that it has stored.");
         var notAfter = NotAfterHeader.Read(headers);
         if (!WriteFrames.IsMediaType(context.Request.ContentType))

@@ -63,7 +63,7 @@ internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKey
     public async ValueTask<Failure?> GetAsync(HttpContext context)
     {
         var request = await ReadAsync(context, write: false);
-        if (context.Request.Headers.IfMatch.Count > 0 || context.Request.Headers.IfNoneMatch.Count > 0)
+        if (EntityTags.AreSent(context.Request.Headers))
             throw BadInput.Unsupported(
                 "Data types do not support If-Match and If-None-Match, "
                     + "because their content is merged from several writes and has no single version."

@@ -33,6 +33,7 @@ internal sealed class BatchApi(
         var headers = context.Request.Headers;
         var exact = ExactValues.AreAsked(context, QueryParameters.Read(context, ExactValues.Parameter));
         KeyRequest.RefuseUnsupportedHeaders(headers);
+        EntityTags.Refuse(headers);
         var idempotencyKey = IdempotencyKey.Read(context, out var notAfter);
         var timeout = KeyRequest.ReadTimeout(headers);
         var session = SessionToken.Parse(Headers.Single(headers, KeyRequest.SessionHeader));

@@ -17,6 +17,17 @@ internal static class EntityTags
 
     public static string Format(Timestamp version) => $"\"{version}\"";
 
+    public static bool AreSent(IHeaderDictionary headers) => headers.IfMatch.Count > 0 || headers.IfNoneMatch.Count > 0;
+
+    /// <summary>For requests with several keys. Their callers must not believe that the writes were guarded.</summary>
+    public static void Refuse(IHeaderDictionary headers)
+    {
+        if (AreSent(headers))
+            throw BadInput.Request(
+                "If-Match and If-None-Match are only for single keys. Put conditions into the body."
+            );
+    }
+
     /// <summary>Reads the condition of a write from its headers.</summary>
     /// <exception cref="Interfaces.Errors.GrainDbException">
     /// The headers are malformed or contradict each other.
@@ -61,7 +72,7 @@ internal static class EntityTags
     /// <summary>Reads the precondition of a read from its headers; null without one.</summary>
     public static ReadPrecondition? ReadPrecondition(IHeaderDictionary headers)
     {
-        if (headers.IfMatch.Count == 0 && headers.IfNoneMatch.Count == 0)
+        if (!AreSent(headers))
             return null;
         return new(
             ParseList(headers.IfMatch, HeaderNames.IfMatch),

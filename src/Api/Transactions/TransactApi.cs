@@ -15,6 +15,7 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
     public async ValueTask<Failure?> PostAsync(HttpContext context)
     {
         var request = TransactionRequest.Read(context, refuseIdempotency: null, ExactValues.Parameter);
+        EntityTags.Refuse(context.Request.Headers);
         var exact = ExactValues.AreAsked(context, request.Query);
         var key = IdempotencyKey.Read(context);
         TransactBody? body = null;

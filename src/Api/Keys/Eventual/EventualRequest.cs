@@ -41,7 +41,7 @@ internal readonly record struct EventualRequest(
             throw BadInput.Unsupported(
                 $"Eventual keyspaces do not support asOf: '{keyspace.Name}' keeps no old versions."
             );
-        if (write && (headers.IfMatch.Count > 0 || headers.IfNoneMatch.Count > 0))
+        if (write && EntityTags.AreSent(headers))
             throw BadInput.Unsupported(
                 "Writes to eventual keyspaces do not support If-Match and If-None-Match, "
                     + $"because each replica of '{keyspace.Name}' accepts writes "
