@@ -26,9 +26,6 @@ internal sealed partial class RangeRouter(
 {
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(250));
 
-    /// <summary>A full disk lasts long, and the attempts of many requests would slow down the reads.</summary>
-    private static readonly Backoff SlowPauses = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
-
     /// <summary>
     /// A retry wants a newer view, and does not depend on it: the range may be led again while the catalog is not.
     /// </summary>
@@ -188,7 +185,10 @@ internal sealed partial class RangeRouter(
                 }
 
                 if (next == NextStep.Return)
+                {
+                    isServed = true;
                     return ReferenceEquals(failure, found) ? result : T.Failed(failure);
+                }
 
                 // A write that may have had an effect goes on, because only its next attempts can tell its outcome.
                 if (next == NextStep.PauseAndRefresh && retries.Write.Unanswered is null && needs is not null)
@@ -198,9 +198,7 @@ internal sealed partial class RangeRouter(
                         return T.Failed(retries.GiveUp(TooManyWait(Explain(found, needs))));
                 }
 
-                var isSlow = outage is not null && failure.RetryAfter > RangeWaits.RetryAfter && _waits.AreMany;
-                var pauses = isSlow ? SlowPauses : Pauses;
-                if (next == NextStep.GiveUp || !await TryWaitAsync(next, pauses, failed, budget, cancellationToken))
+                if (next == NextStep.GiveUp || !await TryWaitAsync(next, outage, failed, budget, cancellationToken))
                     return T.Failed(retries.GiveUp(failure));
             }
         }
@@ -221,7 +219,7 @@ internal sealed partial class RangeRouter(
     /// <summary>Waits as the next step asks. Returns false if no time is left for an attempt after that.</summary>
     private async ValueTask<bool> TryWaitAsync(
         NextStep next,
-        Backoff pauses,
+        RangeWaits.Outage? outage,
         int failed,
         TimeBudget budget,
         CancellationToken cancellationToken
@@ -229,8 +227,13 @@ internal sealed partial class RangeRouter(
     {
         if (next is not (NextStep.Pause or NextStep.PauseAndRefresh))
             return true;
-        if (!await budget.TryPauseAsync(pauses.After(failed, nodes.Random.NextDouble()), cancellationToken))
-            return false;
+        var failedAt = time.GetTimestamp();
+        do
+        {
+            if (!await budget.TryPauseAsync(Pauses.After(failed++, nodes.Random.NextDouble()), cancellationToken))
+                return false;
+        } while (outage is not null && !_waits.MayAttempt(outage, failedAt));
+
         if (next == NextStep.PauseAndRefresh)
             await catalog.TryRefreshAsync(budget.AtMost(RefreshTimeout), time, cancellationToken);
         return !budget.IsOver;

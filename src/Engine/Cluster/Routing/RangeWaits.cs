@@ -25,11 +25,15 @@ internal sealed class RangeWaits(TimeProvider time)
     /// <summary>So many requests may make several attempts a second each, even if none can succeed soon.</summary>
     private const int FewWaiting = 32;
 
+    /// <summary>While more wait, one request of each range finds out this often whether it serves again.</summary>
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Each request still tries this often, because it may wait for something else than the others.</summary>
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+
     private readonly Lock _lock = new();
     private readonly Dictionary<Needed, Outage> _outages = [];
     private int _waiting;
-
-    public bool AreMany => Volatile.Read(ref _waiting) > FewWaiting;
 
     /// <summary>Counts a request until <see cref="Leave"/>.</summary>
     /// <param name="ranges">The ranges that it needs.</param>
@@ -57,8 +61,27 @@ internal sealed class RangeWaits(TimeProvider time)
             return _waiting <= MostWaiting || time.GetElapsedTime(outage.Since) < Patience;
     }
 
+    /// <summary>
+    /// Whether a request may make its next attempt, or pauses once more. The attempts of many requests would take the
+    /// processors from the ranges that serve, and tell no more than those of one.
+    /// </summary>
     /// <param name="outage">What <see cref="Enter"/> has returned.</param>
-    /// <param name="isServed">Whether the request has succeeded, which shows that the range is only busy.</param>
+    /// <param name="failedAt">The timestamp of the request's last failure.</param>
+    public bool MayAttempt(Outage outage, long failedAt)
+    {
+        lock (_lock)
+        {
+            if (_waiting <= FewWaiting || outage.Since > failedAt || time.GetElapsedTime(failedAt) >= LongestPause)
+                return true;
+            if (outage.ProbedAt is { } last && time.GetElapsedTime(last) < ProbeInterval)
+                return false;
+            outage.ProbedAt = time.GetTimestamp();
+            return true;
+        }
+    }
+
+    /// <param name="outage">What <see cref="Enter"/> has returned.</param>
+    /// <param name="isServed">Whether the request has its response, which shows that the range serves.</param>
     public void Leave(Outage outage, bool isServed)
     {
         lock (_lock)
@@ -83,5 +106,7 @@ internal sealed class RangeWaits(TimeProvider time)
 
         /// <summary>Since when some have waited and none has succeeded.</summary>
         public long Since { get; set; }
+
+        public long? ProbedAt { get; set; }
     }
 }
