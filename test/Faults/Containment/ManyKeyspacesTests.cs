@@ -21,6 +21,10 @@ public sealed class ManyKeyspacesTests
     public Task Ten_times_the_eventual_keyspaces_take_at_most_twelve_times_the_memory_and_written_bytes() =>
         CompareAsync("eventual");
 
+    [LongFact]
+    public Task Ten_times_the_strong_keyspaces_take_at_most_twelve_times_the_memory_and_written_bytes() =>
+        CompareAsync("strong");
+
     private static async Task CompareAsync(string family)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "counts the written bytes in /proc");
