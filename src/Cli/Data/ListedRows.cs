@@ -80,9 +80,11 @@ internal sealed class ListedRows(EventualKeyspace<Blob> keyspace, Key prefix)
                 progress(deleted);
             }
         }
-        catch (GrainDbException failure) when (failure.ForWholeCall(hasBegun: deleted > 0) is { } halfDone)
+        catch (GrainDbException failure)
         {
-            throw halfDone;
+            if (failure.ForWholeCall(hasBegun: deleted > 0) is { } halfDone)
+                throw halfDone;
+            throw;
         }
         finally
         {

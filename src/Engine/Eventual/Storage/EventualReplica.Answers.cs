@@ -100,7 +100,7 @@ internal sealed partial class EventualReplica
         Queue<SentState> items;
         try
         {
-            items = new(Decode(request.Items));
+            items = Decode(request.Items);
         }
         catch (InvalidDataException exception)
         {
@@ -610,10 +610,10 @@ internal sealed partial class EventualReplica
         new(Options.Actor, EventualFaults.CounterPerKey ? current.Context[Options.Actor] + 1 : batch.Next.Value);
 
     /// <summary>Returns each key once, because one record is enough for several writes of a key.</summary>
-    private static IEnumerable<SentState> Decode(KeyState[] items)
+    private static Queue<SentState> Decode(KeyState[] items)
     {
         if (items is [var only])
-            return [new(only.Key, DottedSetCodec.Decode(only.State), only.State)];
+            return new([new SentState(only.Key, DottedSetCodec.Decode(only.State), only.State)]);
         var byKey = new OrderedDictionary<ReadOnlyMemory<byte>, SentState>(items.Length, KeyComparer.Instance);
         foreach (var (key, encoded) in items)
         {
@@ -622,7 +622,7 @@ internal sealed partial class EventualReplica
                 byKey[key] = new(key, byKey[key].State.Merge(state), Encoded: default);
         }
 
-        return byKey.Values;
+        return new(byKey.Values);
     }
 
     private MergeAnswer Merge(ReplicaBatch batch, MergeRequest request, Queue<SentState> items)
