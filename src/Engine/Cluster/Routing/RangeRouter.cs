@@ -185,16 +185,13 @@ internal sealed partial class RangeRouter(
                 }
 
                 if (next == NextStep.Return)
-                {
-                    isServed = true;
                     return ReferenceEquals(failure, found) ? result : T.Failed(failure);
-                }
 
                 // A write that may have had an effect goes on, because only its next attempts can tell its outcome.
                 if (next == NextStep.PauseAndRefresh && retries.Write.Unanswered is null && needs is not null)
                 {
                     outage ??= catalog.Current is { } view ? _waits.Enter(needs(view)) : null;
-                    if (outage is not null && !_waits.MayWait(outage))
+                    if (outage is not null && !_waits.MayWait(outage, failure.RetryAfter))
                         return T.Failed(retries.GiveUp(TooManyWait(Explain(found, needs))));
                 }
 
@@ -212,7 +209,7 @@ internal sealed partial class RangeRouter(
     private static Failure TooManyWait(Failure last) =>
         last with
         {
-            Detail = $"{last.Detail}; {RangeWaits.MostWaiting} requests already wait at this node",
+            Detail = $"{last.Detail}; too many requests already wait at this node",
             RetryAfter = last.RetryAfter > RangeWaits.RetryAfter ? last.RetryAfter : RangeWaits.RetryAfter,
         };
 

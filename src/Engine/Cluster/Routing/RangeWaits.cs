@@ -7,14 +7,20 @@ namespace GrainDb.Engine.Routing;
 /// place among the node's operations, and makes several attempts a second. Without a bound, the callers of one
 /// unavailable range would use up what the callers of all others need. Thread-safe.
 /// <para>
-/// Any number of requests may wait for as long as an election takes. Once a range has made its requests wait longer
-/// than that, they go on only while few others wait. So a range that is about to serve loses no request to another one.
+/// Many requests may wait for as long as an election takes. Once a range has made its requests wait longer than
+/// that, they go on only while few others wait. So a range that is about to serve loses no request to another one.
 /// </para>
 /// </summary>
 internal sealed class RangeWaits(TimeProvider time)
 {
     /// <summary>So many requests may wait until their time is over.</summary>
     public const int MostWaiting = 256;
+
+    /// <summary>
+    /// Half of a node's operations. It also holds for a range that serves now and then, whose every success begins
+    /// the <see cref="Patience"/> anew.
+    /// </summary>
+    public const int MostWaitingBriefly = 2048;
 
     /// <summary>Longer than an election, which takes a second or two.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
@@ -55,10 +61,15 @@ internal sealed class RangeWaits(TimeProvider time)
     }
 
     /// <summary>Whether a request that has entered may wait for another attempt.</summary>
-    public bool MayWait(Outage outage)
+    /// <param name="outage">What <see cref="Enter"/> has returned.</param>
+    /// <param name="retryAfter">Of its last failure. A long one, as for a full disk, outlasts an election.</param>
+    public bool MayWait(Outage outage, TimeSpan? retryAfter = null)
     {
         lock (_lock)
-            return _waiting <= MostWaiting || time.GetElapsedTime(outage.Since) < Patience;
+        {
+            var mayEndSoon = !(retryAfter > Patience) && time.GetElapsedTime(outage.Since) < Patience;
+            return _waiting <= (mayEndSoon ? MostWaitingBriefly : MostWaiting);
+        }
     }
 
     /// <summary>
@@ -81,7 +92,7 @@ internal sealed class RangeWaits(TimeProvider time)
     }
 
     /// <param name="outage">What <see cref="Enter"/> has returned.</param>
-    /// <param name="isServed">Whether the request has its response, which shows that the range serves.</param>
+    /// <param name="isServed">Whether the request has succeeded, which shows that the range serves.</param>
     public void Leave(Outage outage, bool isServed)
     {
         lock (_lock)

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Engine.Tests.Routing;
 
-/// <summary>Which of the requests that wait for a range may make another attempt.</summary>
+/// <summary>Which of the requests that wait for a range may go on, and when.</summary>
 public sealed class RangeWaitsTests
 {
     private const int Many = 100;
@@ -49,6 +49,27 @@ public sealed class RangeWaitsTests
     {
         Assert.Equal(1, Attempts(Wait(range: 7, Many)));
         Assert.Equal(1, Attempts(Wait(range: 8, 1)));
+    }
+
+    [Fact]
+    public void A_range_that_serves_now_and_then_does_not_take_all_operations()
+    {
+        var waiting = Wait(range: 7, RangeWaits.MostWaitingBriefly + 2);
+        _waits.Leave(waiting[0], isServed: true);
+        Assert.False(_waits.MayWait(waiting[1]));
+        _waits.Leave(waiting[1], isServed: false);
+        Assert.True(_waits.MayWait(waiting[2]));
+    }
+
+    [Fact]
+    public void Many_requests_wait_for_an_election_but_not_for_a_full_disk()
+    {
+        var last = Wait(range: 7, RangeWaits.MostWaiting + 1)[^1];
+        Assert.False(_waits.MayWait(last, retryAfter: TimeSpan.FromSeconds(5)));
+        _time.Advance(RangeWaits.Patience * 0.9);
+        Assert.True(_waits.MayWait(last));
+        _time.Advance(RangeWaits.Patience * 0.2);
+        Assert.False(_waits.MayWait(last));
     }
 
     private RangeWaits.Outage[] Wait(int range, int requests)
