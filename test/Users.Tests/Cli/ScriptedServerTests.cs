@@ -11,6 +11,7 @@ namespace GrainDb.Cli.Tests;
 /// </summary>
 public sealed class ScriptedServerTests : IAsyncLifetime
 {
+    private const string NotEventual = """{"code":"unsupported_for_family","outcome":"notApplied"}""";
     private const string OneRow =
         """ "readTimestamp":"1","items":[{"key":"a","value":"1","version":"1","contentType":"text/plain"}] """;
 
@@ -218,9 +219,11 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         using var directory = new TemporaryDirectory();
         var path = Path.Combine(directory.Path, "made-by-mktemp");
         await File.WriteAllTextAsync(path, "", TestContext.Current.CancellationToken);
+        Answer("/v1/list/default", NotEventual, NotEventual);
         Answer("/v1/kv/default", $$"""{{{OneRow}},"cursor":"more"}""");
 
         await User.FailsAsync(3, "refused", "export", path);
+        Assert.Empty(_answers["/v1/kv/default"]); // so it has failed after its first page
         Assert.Equal(0, new FileInfo(path).Length);
 
         Answer("/v1/kv/default", $"{{{OneRow}}}");
@@ -231,6 +234,7 @@ public sealed class ScriptedServerTests : IAsyncLifetime
     [Fact]
     public async Task Standard_output_by_its_name_gets_only_the_rows()
     {
+        Answer("/v1/list/default", NotEventual);
         Answer("/v1/kv/default", $"{{{OneRow}}}");
 
         Assert.Equal(["a"], (await User.SucceedsAsync("export", "/dev/stdout")).Members("key"));
