@@ -174,6 +174,7 @@ public sealed class RoleTests(ClosedServer server)
                 "POST /v1/conflicts/id/resolve",
                 "POST /v1/leases",
                 "POST /v1/leases/id/renew",
+                "POST /v1/load",
                 "POST /v1/transact",
                 "POST /v1/txn",
             ],
