@@ -31,6 +31,11 @@ internal enum SagaGroup
 /// entries.
 /// </para>
 /// </summary>
+/// <remarks>
+/// A node writes these rows also beside nodes of 0.7.0, which never read them. If it waited until all nodes know them,
+/// it might learn that later than the node that makes the pass, and a saga that it put to sleep in between would never
+/// wake.
+/// </remarks>
 internal static class SagaIndex
 {
     /// <summary>The value of a row whose key says everything.</summary>

@@ -13,6 +13,10 @@ namespace GrainDb.Engine.Sagas;
 /// That reading only finds values where the plain one finds none.
 /// </para>
 /// </summary>
+/// <remarks>
+/// The first row of a saga says which reading it has. A mark in the definition would not do, because stored definitions
+/// never change, and their new sagas would keep the old reading for ever.
+/// </remarks>
 internal sealed class SagaPath
 {
     private const string Prefix = "$.";

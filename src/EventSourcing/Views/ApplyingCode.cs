@@ -12,6 +12,9 @@ namespace GrainDb.Providers.Views;
 /// The code that makes a state of its events. A snapshot has the results of the code that wrote it, so it is not used
 /// once that code has been corrected.
 /// </summary>
+/// <remarks>
+/// The id of the build would be simpler, but then each deployment would replay every log.
+/// </remarks>
 internal static class ApplyingCode
 {
     private const BindingFlags Own =

@@ -21,6 +21,10 @@ namespace GrainDb.Grains.Sagas;
 /// A forced failover after a log was read needs no check here, because it aborts every transaction that began earlier.
 /// </para>
 /// </summary>
+/// <remarks>
+/// A separate inbox for signals would never conflict, but it could not refuse a cancellation that comes after the
+/// pivot.
+/// </remarks>
 internal sealed class SagaOutbox(
     SagaLog log,
     SagaDefinitions definitions,

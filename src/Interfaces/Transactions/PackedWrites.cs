@@ -13,6 +13,11 @@ namespace GrainDb.Interfaces.Transactions;
 /// </para>
 /// Nodes of 0.7.0 cannot read it, and must not get it.
 /// </summary>
+/// <remarks>
+/// A node does not pool their buffers. A call to another node can still read its rows after it has timed out, and the
+/// leader keeps its records for followers that lag. A buffer that came back too early would store wrong bytes without
+/// an error, and a pool would not save the copying.
+/// </remarks>
 [GenerateSerializer, Immutable, Alias("graindb.packed-writes")]
 internal sealed record PackedWrites : IReadOnlyList<TransactWrite>
 {

@@ -7,6 +7,10 @@ namespace GrainDb.Interfaces.Values;
 /// Checks the grammar of RFC 8259, and accepts what <c>Utf8JsonReader</c> does. That reader also makes tokens, counts
 /// lines and throws, which took most of the time of an index's build. It leaves the check of UTF-8 to its caller.
 /// </summary>
+/// <remarks>
+/// A build checks each value. A query could check its matches instead, but what a walk finds in invalid JSON may change
+/// with each release, so nobody could compute such an entry again to delete it.
+/// </remarks>
 internal static class JsonSyntax
 {
     /// <summary>The position behind something that is not valid.</summary>

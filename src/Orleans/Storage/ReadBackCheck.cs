@@ -9,6 +9,9 @@ namespace GrainDb.Providers.Storage;
 /// never be activated again. It warns once of each type that comes back changed, as with an <c>int</c> in an
 /// <c>object</c>.
 /// </summary>
+/// <remarks>
+/// A difference gets only a warning, because a refusal of one write in a thousand would protect nothing.
+/// </remarks>
 internal sealed partial class ReadBackCheck(StateFormat states, ILogger logger)
 {
     /// <summary>

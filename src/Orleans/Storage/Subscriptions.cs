@@ -9,6 +9,11 @@ namespace GrainDb.Providers.Storage;
 /// <remarks>
 /// The agents of other providers and of 0.4.0 also write themselves there before they deliver. So a write that adds no
 /// subscriber must fit. Only such a write may use a stronger compression, and what that saves is its reserve.
+/// <para>
+/// A silo of 0.7.0 reads compressed lists, and makes the same second attempt after its uncompressed one. So it can
+/// change every list that a newer silo has accepted, except by adding a subscriber, and the compression need not wait
+/// for the end of an upgrade.
+/// </para>
 /// </remarks>
 internal static class Subscriptions
 {

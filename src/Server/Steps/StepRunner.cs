@@ -15,6 +15,10 @@ namespace GrainDb.Server.Steps;
 /// Runs one attempt of an application's step, and turns its end into an answer for the saga. The rules of
 /// <see cref="EffectDecision"/> decide whether the application's code runs at all (docs/protocols/participants.md).
 /// </summary>
+/// <remarks>
+/// A rejection is recorded in a transaction of its own, because dropping the step's writes and keeping the record in
+/// one transaction would need savepoints.
+/// </remarks>
 internal sealed class StepRunner(
     IServiceProvider services,
     GrainDbClient db,

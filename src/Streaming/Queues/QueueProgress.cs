@@ -7,6 +7,10 @@ namespace GrainDb.Providers.Queues;
 /// Stores how far the subscribers of waiting streams have come, so that the next holder of the queue continues there.
 /// A stream whose rows are deleted soon costs no write (docs/protocols/providers.md).
 /// </summary>
+/// <remarks>
+/// It is no part of the transaction that deletes rows, because a full database refuses puts and must still get its
+/// deletions.
+/// </remarks>
 internal sealed class QueueProgress(HeldQueue queue)
 {
     private const int RowsOfOneCommit = 250;

@@ -8,6 +8,9 @@ namespace GrainDb.Engine.Catalog;
 /// may call a transaction aborted that could be among them. The row of <see cref="LostIdempotencyKeys"/> has the
 /// same form, with the time of each deletion in place of the last commit.
 /// </summary>
+/// <remarks>
+/// With the time of the deletion, deleting an unused keyspace would leave all open transactions of a lost node unknown.
+/// </remarks>
 /// <param name="Last">The last commit of each such keyspace, by its name.</param>
 /// <param name="Unnamed">The last commit of the keyspaces for which there was no room; zero for none.</param>
 internal sealed record DeletedCommitsRow(Dictionary<string, Timestamp> Last, Timestamp Unnamed)

@@ -13,6 +13,10 @@ namespace GrainDb.Engine.Ranges;
 /// Finds what conflicts with a transaction, among applied records and proposals, because both come before it in the
 /// log. Changes nothing. Requires the replica's gate.
 /// </summary>
+/// <remarks>
+/// A delete does not conflict with an expiry, because a transaction that deletes many expiring keys could then never
+/// commit.
+/// </remarks>
 internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue proposals)
 {
     /// <summary>The most keys in the failure for a conflict.</summary>

@@ -14,6 +14,10 @@ namespace GrainDb.Engine.Transactions;
 /// A coordinator's places in the <see cref="KeyQueue"/>s of its keys. All coordinators enter queues in the order of
 /// their ranges, so none waits for another in a circle. Disposing it releases the keys. Thread-safe once it is taken.
 /// </summary>
+/// <remarks>
+/// The first read of a busy key does not queue by itself. The delegate has started by then, so the commits for which it
+/// would wait are after its <c>unchangedSince</c>, and it would lose anyway.
+/// </remarks>
 internal sealed class Claim : IDisposable
 {
     /// <summary>The queues end a wait before this.</summary>

@@ -13,6 +13,9 @@ namespace GrainDb.Engine.Transactions;
 /// they prepare, and the anchor while it commits. A prepare locks every key that it has evaluated, and the commit lies
 /// above all prepares and below every expiry that they have found. So all values hold at the commit.
 /// </summary>
+/// <remarks>
+/// A range without checks is preferred as the anchor, because a check that fails in a prepare costs no record.
+/// </remarks>
 internal static class EvaluatedCommit
 {
     /// <returns>False if the transaction needs a snapshot. Nothing was sent then.</returns>

@@ -7,6 +7,10 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>Divides a one-request transaction into the parts that its ranges evaluate. Pure.</summary>
+/// <remarks>
+/// A transaction needs a snapshot if it scans, names a snapshot, writes nothing, or only reads in one of its ranges. So
+/// does one with snapshot isolation that reads a key which it neither writes nor checks.
+/// </remarks>
 internal sealed class RangeParts(TransactRequest request, Func<string, IKeyspaceRoutes?> routesOf)
 {
     private readonly Dictionary<RangeId, Part> _parts = [];

@@ -20,6 +20,10 @@ namespace GrainDb.Engine.Keys;
 /// interval, not only in the page. Later pages are reads of the past, and can correct nothing.
 /// </para>
 /// </summary>
+/// <remarks>
+/// The plan asks all nodes for their clocks. Asking the leaders of the other ranges instead would cost a call for each
+/// range, and would fail the page if one of them is unavailable.
+/// </remarks>
 internal sealed class ScanPlan
 {
     private readonly KeyspaceMap _map;

@@ -21,6 +21,10 @@ namespace GrainDb.Engine.Outcomes;
 /// The catalog answers for the ranges that are deleted, and for those that are still to come.
 /// </para>
 /// </summary>
+/// <remarks>
+/// A question for the status gives a transaction up only when it is some seconds old, because nodes list only their
+/// interactive transactions, and a one-request transaction may still run.
+/// </remarks>
 internal sealed class TransactionSearch(
     ICatalog catalog,
     INodes nodes,

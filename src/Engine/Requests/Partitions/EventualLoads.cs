@@ -16,6 +16,10 @@ namespace GrainDb.Engine.Partitions;
 /// (1) reads the states of its keys at the level, and (2) has one replica coordinate all its puts, each with the
 /// context of its key's state. So a chunk costs the calls and flushes that one key would cost.
 /// </summary>
+/// <remarks>
+/// Without the read each row would become one more sibling, also in every retry, and under <c>lww</c> a slow clock
+/// could make it lose against an older value. The coordinator's own states are not enough, because it may be behind.
+/// </remarks>
 internal sealed class EventualLoads(
     EventualRouter router,
     PartitionReader reader,

@@ -19,6 +19,10 @@ namespace GrainDb.Engine.Partitions;
 /// (<see cref="WriteForwarding"/>), a read to any that answers. Replicas of this region come first
 /// (<see cref="RegionRouting"/>).
 /// </summary>
+/// <remarks>
+/// It does not use the retry loop of strong ranges. That loop waits for one leader, which recognizes a retry by its id.
+/// Here any replica will do, and none knows what the others have been asked.
+/// </remarks>
 internal sealed class EventualRouter(
     INodes nodes,
     EventualPartitions partitions,

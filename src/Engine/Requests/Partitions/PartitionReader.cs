@@ -11,6 +11,9 @@ namespace GrainDb.Engine.Partitions;
 /// Reads a page of a partition from its replicas and merges their answers, for backups, listings and loads. Unlike the
 /// read of one key it needs no replica on this node, and repairs nothing.
 /// </summary>
+/// <remarks>
+/// A listing that waited until a replica that is far behind had stored each page would run at the pace of that repair.
+/// </remarks>
 internal sealed class PartitionReader(
     EventualRouter router,
     EventualPartitions partitions,

@@ -8,6 +8,10 @@ namespace GrainDb.Engine.Queries;
 /// Gives further keys their entries at the timestamp <c>done</c>, between two steps of an indexer. It collects the
 /// entries of consecutive keys in a chunk, records the chunk's end, and writes it while it collects the next.
 /// </summary>
+/// <remarks>
+/// It reads one range at a time. A chunk then has consecutive keys, so a single key in the row tells what a successor
+/// must repeat. Writing is the slower part anyway.
+/// </remarks>
 internal sealed class IndexBuild(
     CatalogIndex index,
     IndexContext context,

@@ -14,6 +14,10 @@ namespace GrainDb.Engine.Queries;
 /// The changes of an index's keys, range by range, by one view of the catalog. An indexer needs no order between keys,
 /// so nothing merges them. A request for the changes of a range fails if its bounds have changed.
 /// </summary>
+/// <remarks>
+/// Its calls are no letters. Those would need as many messages, but each would wait for a thread to send its envelope
+/// and for another to open it, and none could reach a far node.
+/// </remarks>
 internal sealed class IndexFeed
 {
     /// <summary>The bounds of the answers of all ranges together, in batches and in bytes.</summary>

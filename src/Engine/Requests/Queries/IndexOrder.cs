@@ -8,6 +8,11 @@ namespace GrainDb.Engine.Queries;
 /// order, and the user's key. Only the first field can differ from the index: by its default and its ranks, for which a
 /// source replaces the beginning of its entries, and by its direction. Pure.
 /// </summary>
+/// <remarks>
+/// The query brings the ranks. If the index had them, a new name in an enum would need a new build, while the old and
+/// the new program both run. The price is that a page scans the mostly empty intervals between the names, so its cost
+/// grows with the size of the enum.
+/// </remarks>
 internal sealed class IndexOrder
 {
     /// <summary>A name and its number are sources of their own, and so are the entries between two of them.</summary>

@@ -15,6 +15,10 @@ namespace GrainDb.Engine.Sagas;
 /// </para>
 /// Thread-safe.
 /// </summary>
+/// <remarks>
+/// The bound goes by time because a node cannot know a step's keys beforehand, and sees no conflicts of a step in
+/// another program. So an action that is always slow stays at the lowest bound.
+/// </remarks>
 internal sealed class CallLimiter(TimeProvider time)
 {
     /// <summary>A service that takes ten seconds still gets 25 calls a second from each node.</summary>

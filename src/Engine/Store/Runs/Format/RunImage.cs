@@ -8,6 +8,10 @@ namespace GrainDb.Engine.Runs;
 /// The bytes of a run's file, which a <see cref="RangeRecordType.RunFile"/> record has brought. They are read in memory
 /// like a file, until a flush copies them to the disk.
 /// </summary>
+/// <remarks>
+/// The code that reads runs also reads an image, so there is no third kind of layer, and applying the record freezes no
+/// table. The leader encodes the file, and not the indexer, because it must check each entry anyway.
+/// </remarks>
 internal sealed class RunImage(byte[] bytes) : IWalFile
 {
     public ReadOnlySpan<byte> Bytes => bytes;

@@ -8,6 +8,10 @@ namespace GrainDb.Engine.Runs;
 /// purge, which takes all files of an interval of keys: for an erasure, or because garbage slows scans. Older files
 /// come first, so that a tombstone hides nothing any more when its turn comes. One caller at a time chooses.
 /// </summary>
+/// <remarks>
+/// An erasure comes weekly and not daily, because it writes nearly all files of a range whose keys are overwritten at
+/// random.
+/// </remarks>
 internal sealed class GarbageFinder
 {
     /// <summary>One search samples no more files, unless the disk is full.</summary>

@@ -11,6 +11,10 @@ namespace GrainDb.Engine.Runs;
 /// <see cref="Copy"/>, and never pass a cursor its own key.
 /// </para>
 /// </summary>
+/// <remarks>
+/// The reader pulls it, because merges, the eventual store and repairs are iterators that seek and stop where they
+/// like. A walk that calls its reader would need a second form for them.
+/// </remarks>
 internal abstract class VersionCursor : IDisposable
 {
     /// <summary>The most versions of a key to step over before a seek is cheaper.</summary>
