@@ -12,6 +12,10 @@ internal sealed record CatalogNode(string Name, Guid Incarnation, bool IsRemoved
 /// and when its last silo has ended, all ports refuse it. A voter keeps the ports: it may be the only one, and needs a
 /// silo to learn who can take its vote.
 /// </summary>
+/// <remarks>
+/// If all but the catalog's incarnation were refused, a node that ran with an empty directory by mistake could not
+/// return with its real one.
+/// </remarks>
 internal static class RemovalRules
 {
     /// <summary>So many of the newest removals stay, however old they are.</summary>

@@ -16,6 +16,10 @@ namespace GrainDb.Silo.Clustering;
 /// A running node that finds a second one of its name all the same declares that one dead.
 /// </para>
 /// </summary>
+/// <remarks>
+/// A name is no lease, because every node would then have to end when it cannot reach the table for that time. And with
+/// heartbeats alone, every restart after a crash would have to wait.
+/// </remarks>
 internal sealed partial class OneNodePerName(
     IMembershipTable table,
     bool isProcessKnown,

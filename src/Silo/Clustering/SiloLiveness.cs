@@ -9,6 +9,10 @@ namespace GrainDb.Silo.Clustering;
 /// It may be stopped or cut off, which Orleans' probes find out. The address contains a generation, so each file has
 /// only one owner.
 /// </summary>
+/// <remarks>
+/// Short heartbeats would cause false deaths on a starved machine. Process ids are used again, and differ between
+/// containers.
+/// </remarks>
 internal sealed class SiloLiveness(string directory)
 {
     private const string Suffix = ".alive";

@@ -8,6 +8,10 @@ namespace GrainDb.Engine.Storage;
 /// process can take the directory. So while the process's mark cannot be found, no file counts as missing or present,
 /// none is opened or changed, and no flush succeeds: these calls fail as after an I/O error.
 /// </summary>
+/// <remarks>
+/// Opening all files relative to a handle of the directory would close the gap after each look. But .NET has no such
+/// calls, and the node could not go on after a remount.
+/// </remarks>
 internal sealed class AnchoredFileSystem(IWalFileSystem inner, DirectoryOwnership ownership) : IWalFileSystem
 {
     // The volume may have been away only between two looks for the mark, so these confirm that something is missing.

@@ -9,6 +9,10 @@ namespace GrainDb.Engine.Storage;
 /// replaces the mark of its predecessor by its own, which is a file with a random name. The directory belongs to the
 /// process only while that file is there. See docs/protocols/storage.md. Thread-safe.
 /// </summary>
+/// <remarks>
+/// A mark that changes every few seconds would also expose a snapshot of a running node, but would cost every idle node
+/// a flush each time.
+/// </remarks>
 /// <param name="files">The files, without any guard.</param>
 /// <param name="directory">The node's data directory.</param>
 /// <param name="id">Random. A process keeps it for its whole life, also when it builds a new host.</param>

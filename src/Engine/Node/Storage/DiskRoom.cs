@@ -7,6 +7,11 @@ namespace GrainDb.Engine.Storage;
 /// The free space on the volume of a data directory, and what of it is reserved for copies of ranges. A reservation
 /// belongs to the directory of a replica, and shrinks as that fills.
 /// </summary>
+/// <remarks>
+/// A reservation is only a number in memory, so a leader that dies leaves nothing behind. A file of that size would
+/// outlast a restart, but the copy needs the same bytes while it is written, and a crash would leave the file to clean
+/// up.
+/// </remarks>
 /// <param name="files">Access to the volume.</param>
 /// <param name="directory">The data directory.</param>
 /// <param name="needed">

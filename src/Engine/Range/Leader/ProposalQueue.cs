@@ -22,6 +22,11 @@ namespace GrainDb.Engine.Ranges;
 /// All members require the replica's gate. So evaluating a request, drawing its timestamp and proposing its record are
 /// one atomic step.
 /// </summary>
+/// <remarks>
+/// A leader does not end its epoch to cut off a record that full followers refuse. The next leader's first record must
+/// follow all earlier ones, so the range could lose its gets too. And among five voters one follower may have the
+/// record, which the next candidate would copy.
+/// </remarks>
 internal sealed class ProposalQueue(Leadership leadership)
 {
     /// <summary>A larger buffer is not kept: thousands of ranges may have had a large value once.</summary>

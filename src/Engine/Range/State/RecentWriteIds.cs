@@ -9,6 +9,11 @@ namespace GrainDb.Engine.State;
 /// there is no index: a search goes back from the newest entry, and ends where all earlier ids are older than the one
 /// that it looks for. The owner synchronizes.
 /// </summary>
+/// <remarks>
+/// An idempotency key for each write would cost several objects and an entry in a dictionary on every replica, and
+/// would push out the keys of clients. Ids cost 17 bytes in each record, and a busy range keeps about 5 MB of them on
+/// each replica.
+/// </remarks>
 /// <param name="maxCount">The most writes. Beyond it the oldest are removed early.</param>
 internal sealed class RecentWriteIds(int maxCount)
 {

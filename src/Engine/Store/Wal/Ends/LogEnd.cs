@@ -14,6 +14,11 @@ namespace GrainDb.Engine.Wal;
 /// </para>
 /// The file is open only during a call, so a replica needs no further descriptor. Thread-safe.
 /// </summary>
+/// <remarks>
+/// In the segment's header, each flush would write a second block at another place of the disk, and a torn header would
+/// cost the whole segment. An empty frame after the last one would mostly share its block with the records that it
+/// vouches for.
+/// </remarks>
 /// <param name="directory">The replica's directory.</param>
 /// <param name="incarnation">The replica.</param>
 /// <param name="ends">Syncs it in the background. Without that, only a slot that exists is kept up to date.</param>
