@@ -7,6 +7,10 @@ namespace GrainDb.Engine.Control;
 /// for example if its own connections are blocked. Handing over to it again and again would leave the range without a
 /// leader nearly all the time.
 /// </summary>
+/// <remarks>
+/// The nodes do not share it, because that would cost a write of the catalog for each lost election. So each leader
+/// learns by itself that a node cannot win.
+/// </remarks>
 internal sealed class TransferBackoff(Backoff pauses)
 {
     private readonly Dictionary<string, (int Count, TimeSpan At)> _failed = new(StringComparer.Ordinal);

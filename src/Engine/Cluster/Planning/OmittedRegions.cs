@@ -7,6 +7,10 @@ namespace GrainDb.Engine.Planning;
 /// New regions replace the old ones as a whole. A request that only adds a reader would thus drop every rule, and move
 /// their keys out of their regions. So it is refused if it says nothing of a setting that the keyspace has.
 /// </summary>
+/// <remarks>
+/// It is not merged, because programs for 0.7.0 drop a rule by leaving it out. A merge would keep data where such a
+/// program believes it gone.
+/// </remarks>
 internal static class OmittedRegions
 {
     /// <exception cref="GrainDbException">The change would drop what it does not name.</exception>

@@ -5,6 +5,9 @@ namespace GrainDb.Engine.Mvcc;
 /// over the tree. Beyond a limit the latest are dropped, and the window ends there. An entry stays if its version is
 /// replaced, so the tree must confirm it.
 /// </summary>
+/// <remarks>
+/// An index of all expiries would save the walks, but could need more memory than the keys themselves.
+/// </remarks>
 /// <param name="start">The window has what comes after this.</param>
 /// <param name="maxEntries">The most entries.</param>
 internal sealed class ExpiryWindow(ExpiryWindow.Place start, int maxEntries)

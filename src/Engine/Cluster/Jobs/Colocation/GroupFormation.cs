@@ -12,6 +12,11 @@ namespace GrainDb.Engine.Jobs.Colocation;
 /// exist. All connected ranges get one node, or nothing changes. A group keeps its node for ten minutes after it has
 /// last grown, so a load that changes its pairs moves each leader at most once in that time. Pure.
 /// </summary>
+/// <remarks>
+/// Of several nodes, the one that coordinates the group's commits comes before the least loaded one. A caller over
+/// plain HTTP, or a grain in a silo, does not follow leaders, so its transactions would otherwise cross the network
+/// more often than before.
+/// </remarks>
 internal sealed class GroupFormation(CatalogSnapshot snapshot, RecentLoad load, HealthView health, DateTimeOffset now)
 {
     private readonly ILookup<RangeId, LeaderGroup> _groupOf = snapshot

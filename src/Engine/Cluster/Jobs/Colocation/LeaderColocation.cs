@@ -13,6 +13,10 @@ namespace GrainDb.Engine.Jobs.Colocation;
 /// all nodes for their load, and makes at most one change of the <see cref="ColocationRow"/>. The ranges' supervisors
 /// then hand over. It is a job of its own, so that a long plan of moves leaves no gap between its rounds.
 /// </summary>
+/// <remarks>
+/// It asks, and the nodes do not tell, because it also needs the load of nodes that coordinate nothing. One call a
+/// second to each node is little beside the pings.
+/// </remarks>
 /// <param name="nodes">The cluster.</param>
 /// <param name="catalog">The node's view of the catalog.</param>
 /// <param name="agreedNow">The time on which the nodes agree, for the times in the row.</param>

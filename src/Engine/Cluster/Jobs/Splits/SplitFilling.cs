@@ -16,6 +16,10 @@ namespace GrainDb.Engine.Jobs.Splits;
 /// removes what left; a reader only when no range names it as an earlier copy. After a crash the record is applied
 /// again, and with it this begins again.
 /// </summary>
+/// <remarks>
+/// A node does not create a reader's new replica by itself when it applies a split. The new leader may ask for that
+/// replica first, and would take it for lost.
+/// </remarks>
 internal sealed class SplitFilling(
     INodes nodes,
     IReplicaStore store,
