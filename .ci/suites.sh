@@ -22,13 +22,12 @@ long_files() {
 
 # The files of a suite: those under its `tests` that no earlier suite has.
 files_of() {
-    local suite own others=()
+    local own others
     mapfile -t own < <(values_of "$1" tests)
     [ "${#own[@]}" -gt 0 ] || return 0
-    for suite in $(suite_names); do
-        [ "$suite" != "$1" ] || break
-        mapfile -t -O "${#others[@]}" others < <(values_of "$suite" tests | sed 's/^/:!/')
-    done
+    mapfile -t others < <(awk -v suite="$1" '
+        /^[a-z]/ && $1 == suite { exit }
+        /^ / && $1 == "tests" { for (i = 2; i <= NF; i++) print ":!" $i }' .ci/suites)
     long_files "${own[@]}" "${others[@]}"
 }
 

@@ -29,12 +29,18 @@ anchors() {
 wrong=0 count=0
 complain() { echo "$1"; wrong=1; }
 
+declare -A anchors_of
+has_anchor() { # file anchor
+    [ -n "${anchors_of[$1]:-}" ] || anchors_of[$1]=$'\n'$(anchors "$1")$'\n'
+    [[ ${anchors_of[$1]} == *$'\n'"$2"$'\n'* ]]
+}
+
 # check SOURCE TARGET FILE: the target, which the source names, lies in that file.
 check() {
     count=$((count + 1))
     if [ ! -e "$3" ]; then
         complain "$1: $2 does not exist"
-    elif [[ $2 == *.md#* || $2 == '#'* ]] && ! grep -qxF -- "${2#*#}" <<<"$(anchors "$3")"; then
+    elif [[ $2 == *.md#* || $2 == '#'* ]] && ! has_anchor "$3" "${2#*#}"; then
         complain "$1: $2: there is no such heading"
     fi
 }
@@ -45,7 +51,7 @@ while IFS= read -r document; do
     while IFS= read -r line || [ -n "$line" ]; do
         if [[ $line == '```'* ]]; then fenced=$((1 - fenced)); fi
         [ "$fenced" = 0 ] || continue
-        while [[ $line =~ \]\(([^\)\ ]+)[^\)]*\)(.*)$ ]]; do
+        while [[ $line == *']('* && $line =~ \]\(([^\)\ ]+)[^\)]*\)(.*)$ ]]; do
             target=${BASH_REMATCH[1]}
             line=${BASH_REMATCH[2]}
             [[ $target =~ ^[a-z]+: ]] && continue
