@@ -21,10 +21,12 @@ internal static class ValueJson
     public static T Read<T>(ReadOnlySpan<byte> stored, JsonTypeInfo<T> type) =>
         JsonSerializer.Deserialize(JsonEncoding.ToUtf8(stored), type)!;
 
-    /// <exception cref="NotSupportedException">The value would lose members, or could not be read.</exception>
+    /// <exception cref="NotSupportedException">
+    /// The value has no JSON, as one that contains itself. Or it would lose members, or could not be read.
+    /// </exception>
     public static byte[] Write<T>(T value, JsonTypeInfo<T> type)
     {
-        var json = JsonSerializer.SerializeToUtf8Bytes(value, type);
+        var json = Serialize(value, type);
         if (type.Options.TypeInfoResolver is IReflected reflected)
         {
             reflected.ReadBack(json, typeof(T));
@@ -73,6 +75,21 @@ internal static class ValueJson
         type.IsConstructedGenericType
             ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GenericTypeArguments.Select(NameOf))}>"
             : type.Name;
+
+    private static byte[] Serialize<T>(T value, JsonTypeInfo<T> type)
+    {
+        // The writer marks its exceptions so, such as that for too deep a value. The serializer turns them into a
+        // JsonException, but generated code lets them pass. An exception of the user's getter stays as it is.
+        const string OfWriter = "System.Text.Json.Rethrowable";
+        try
+        {
+            return JsonSerializer.SerializeToUtf8Bytes(value, type);
+        }
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException { Source: OfWriter })
+        {
+            throw new NotSupportedException($"It cannot be written as JSON. {exception.Message}", exception);
+        }
+    }
 
     /// <summary>Lets trimming remove the code that uses reflection from programs that do not ask for it.</summary>
     internal interface IReflected

@@ -210,8 +210,23 @@ public sealed partial class MemberTests(Databases databases)
     {
         var loop = new Link();
         loop.Next = loop;
+        var generated = WithoutFields.Default.Link;
+        Func<Task>[] puts =
+        [
+            () => RoundTripAsync(loop),
+            () => _db.Keyspace("default", generated).PutAsync(_key, loop, cancellationToken: Ending),
+            () => _db.EventualKeyspace<Link>("cache").PutAsync(_key, loop, null, cancellationToken: Ending),
+            () => _db.Maps<Link>("maps").SetAsync(_key, "field", loop, Ending),
+            () => _db.Registers("registers", generated).SetAsync(_key, loop, Ending),
+            () => _db.Sagas.StartAsync("sale", "1", loop, generated, Ending),
+            () => databases.InSilo.Keyspace<Link>("default").PutAsync(_key, loop, cancellationToken: Ending),
+        ];
 
-        await Assert.ThrowsAsync<JsonException>(() => RoundTripAsync(loop));
+        foreach (var put in puts)
+        {
+            var refusal = await Assert.ThrowsAsync<NotSupportedException>(put);
+            Assert.Contains("cannot be written as JSON", refusal.Message, StringComparison.Ordinal);
+        }
     }
 
     [Fact]
@@ -237,6 +252,7 @@ public sealed partial class MemberTests(Databases databases)
     public sealed record Nothing;
 
     [JsonSerializable(typeof(Route))]
+    [JsonSerializable(typeof(Link))]
     private sealed partial class WithoutFields : JsonSerializerContext;
 
     [JsonSourceGenerationOptions(IncludeFields = true)]
