@@ -80,9 +80,9 @@ internal sealed partial class LossReport(
         }
     }
 
-    [LoggerMessage(9100, LogLevel.Error, "OnLost did not finish within {Seconds} s. Repair that handler")]
+    [LoggerMessage(9131, LogLevel.Error, "OnLost did not finish within {Seconds} s. Fix that handler")]
     private partial void LogUnfinished(double seconds);
 
-    [LoggerMessage(9101, LogLevel.Error, "OnLost failed. Repair that handler")]
+    [LoggerMessage(9132, LogLevel.Error, "OnLost failed. Fix that handler")]
     private partial void LogFailed(Exception exception);
 }

@@ -16,7 +16,7 @@ namespace GrainDb.Cluster.Tests.Regions;
 /// </summary>
 public sealed class KeptCopiesTests : IAsyncDisposable
 {
-    private const int FilledBeside = 2400;
+    private const int FilledBeside = 2440;
 
     private static readonly string[] Keys = [.. Enumerable.Range(10, 40).Select(number => $"n{number}")];
 

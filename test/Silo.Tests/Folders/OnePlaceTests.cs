@@ -14,9 +14,9 @@ public sealed class OnePlaceTests
         ]
     );
 
-    /// <summary>Scripts rely on the numbers, so the four that releases have used twice stay.</summary>
+    /// <summary>Scripts and the manual tell log entries apart by their numbers.</summary>
     [Fact]
-    public void No_further_log_number_has_two_meanings()
+    public void No_log_number_has_two_meanings()
     {
         var numbers = Source
             .Value.SelectMany(file =>
@@ -31,13 +31,11 @@ public sealed class OnePlaceTests
             .ToList();
 
         Assert.DoesNotContain("", numbers);
-        Assert.Equal(
-            ["2400: 2", "2401: 2", "9100: 2", "9101: 2"],
+        Assert.Empty(
             numbers
                 .CountBy(number => number, StringComparer.Ordinal)
                 .Where(uses => uses.Value > 1)
                 .Select(uses => $"{uses.Key}: {uses.Value}")
-                .Order(StringComparer.Ordinal)
         );
     }
 

@@ -283,7 +283,7 @@ internal sealed class ClockWatch(
         );
 }
 
-/// <summary>Log messages about clocks: event ids 2400–2499.</summary>
+/// <summary>Log messages about clocks: event ids 2400–2409, and 2490.</summary>
 internal static partial class ClockLog
 {
     [LoggerMessage(2400, LogLevel.Error, "{Problem}; correct it")]

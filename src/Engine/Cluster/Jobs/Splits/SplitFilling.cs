@@ -131,18 +131,18 @@ internal sealed class SplitFilling(
     }
 }
 
-/// <summary>Log messages of splits: event ids 2400–2499.</summary>
+/// <summary>Log messages of splits: event ids 2440–2449.</summary>
 internal static partial class SplitFillingLog
 {
     [LoggerMessage(
-        2400,
+        2440,
         LogLevel.Information,
         "range {Right}: split off range {Range}, {Bytes} bytes copied in {Milliseconds} ms"
     )]
     public static partial void Filled(ILogger logger, RangeId right, RangeId range, long bytes, long milliseconds);
 
     [LoggerMessage(
-        2401,
+        2441,
         LogLevel.Warning,
         "range {Right} cannot be split off range {Range} on this node yet: {Reason} (if this repeats, look for "
             + "nodes that are down or full)"
