@@ -75,7 +75,7 @@ trap 'rm -f "$body"' EXIT
 status=$(curl -sS -o "$body" -w '%{http_code}' -X PUT "$endpoint/v1/keyspaces/$keyspace" \
     -H 'Content-Type: application/json' \
     -d '{"family":"strong","partitioning":"range","splitKeys":["languages/i","languages/q","subdivisions/"]}') ||
-    fail 1 "no answer from $endpoint"
+    fail 1 "no response from $endpoint"
 case $status in
     201) say "keyspace $keyspace created" ;;
     200) say "keyspace $keyspace exists" ;;

@@ -174,7 +174,7 @@ status() {
             ready=$(curl -s -o /dev/null -m 5 -w '%{http_code}' "$(url "$node")/health/ready" || true)
             case $ready in
                 200) ready=ready ;;
-                000) ready="does not answer" ;;
+                000) ready="does not respond" ;;
                 *) ready="not ready ($ready)" ;;
             esac
             say "$node up pid=$pid http=$(url "$node") $ready"

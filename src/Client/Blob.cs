@@ -3,13 +3,13 @@ using System.Text;
 
 namespace GrainDb.Client;
 
-/// <summary>A value of any bytes, with its media type. Text and byte arrays convert by themselves.</summary>
+/// <summary>A value of any bytes, with its media type. Strings and byte arrays convert by themselves.</summary>
 /// <param name="Bytes">The bytes. Do not change them afterwards.</param>
 /// <param name="MediaType">Such as <c>image/png</c>; at most 255 characters.</param>
 [DataContract]
 public readonly record struct Blob(ReadOnlyMemory<byte> Bytes, [property: DataMember] string MediaType)
 {
-    /// <summary>The bytes as text.</summary>
+    /// <summary>The bytes as a string.</summary>
     [DataMember]
     public string Text => Encoding.UTF8.GetString(Bytes.Span);
 
@@ -21,8 +21,8 @@ public readonly record struct Blob(ReadOnlyMemory<byte> Bytes, [property: DataMe
         init => Bytes = Convert.FromBase64String(value);
     }
 
-    /// <summary>Text of the type <c>text/plain</c>, stored as UTF-8.</summary>
-    /// <param name="text">The text.</param>
+    /// <summary>A string, with the media type <c>text/plain</c>, stored as UTF-8.</summary>
+    /// <param name="text">The string.</param>
     public static implicit operator Blob(string text) => new(Encoding.UTF8.GetBytes(text), "text/plain; charset=utf-8");
 
     /// <summary>Bytes of the type <c>application/octet-stream</c>.</summary>

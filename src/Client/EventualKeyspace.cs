@@ -11,7 +11,7 @@ namespace GrainDb.Client;
 /// <summary>
 /// An eventual keyspace: it takes writes while any replica of a key is up, and keeps values that were written at the
 /// same time side by side, or decides by its policy. It is thread-safe. All methods throw a
-/// <see cref="GrainDbException"/> when the database refuses the request, or nobody answers in time.
+/// <see cref="GrainDbException"/> when the database refuses the request, or nobody responds in time.
 /// </summary>
 /// <typeparam name="T">Type of the values.</typeparam>
 public sealed class EventualKeyspace<T>

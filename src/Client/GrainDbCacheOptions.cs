@@ -12,8 +12,8 @@ public sealed class GrainDbCacheOptions
     public string Prefix { get; set; } = "";
 
     /// <summary>
-    /// Time limit of one call of the cache with all its requests, from 1 ms to 60 s; 2 s by default. After the database
-    /// failed to answer, calls throw at once, except for one trial a second.
+    /// Timeout of one call of the cache with all its requests, from 1 ms to 60 s; 2 s by default. After the database
+    /// failed to respond, calls throw at once, except for one trial a second.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(2);
 

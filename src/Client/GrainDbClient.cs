@@ -66,7 +66,7 @@ public sealed class GrainDbClient : IDisposable
                 + "and use a client of that port, which AddKeyedGrainDbClient registers."
         );
 
-    /// <summary>A keyspace whose values are text or other bytes.</summary>
+    /// <summary>A keyspace whose values are strings or other bytes.</summary>
     /// <param name="name">Its name.</param>
     public Keyspace<Blob> Keyspace(string name) => new(Backend, name, BlobFormat.Instance);
 
@@ -110,7 +110,7 @@ public sealed class GrainDbClient : IDisposable
     [RequiresDynamicCode(NeedsReflection)]
     public Keyspace<T> Keyspace<T>(string name) => Keyspace(name, ValueJson.Reflect<T>());
 
-    /// <summary>An eventual keyspace whose values are text or other bytes.</summary>
+    /// <summary>An eventual keyspace whose values are strings or other bytes.</summary>
     /// <param name="name">Its name. Every database has <c>cache</c>.</param>
     public EventualKeyspace<Blob> EventualKeyspace(string name) => new(Transport, name, BlobFormat.Instance);
 
@@ -294,7 +294,7 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>What the delegate returned in the attempt that was committed.</returns>
     /// <exception cref="GrainDbException">
-    /// It met conflicts until its time limit, or failed. Its outcome says whether it is committed.
+    /// It met conflicts until its timeout, or failed. Its outcome says whether it is committed.
     /// </exception>
     public async Task<T> TransactAsync<T>(
         Func<Transaction, Task<T>> work,

@@ -15,7 +15,7 @@ public sealed class GrainDbClientOptions
     public string? ApiKey { get; set; }
 
     /// <summary>
-    /// Time limit of a call with all its attempts, from 1 ms to 60 s; 10 s by default. A watch has none. An interactive
+    /// Timeout of a call with all its attempts, from 1 ms to 60 s; 10 s by default. A watch has none. An interactive
     /// transaction has its own, and this one for each of its requests.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
@@ -36,8 +36,8 @@ public sealed class GrainDbClientOptions
     public bool ResolveEndpoints { get; set; }
 
     /// <summary>
-    /// Whether concurrent calls to one endpoint share requests; true by default. Each keeps its own outcome and time
-    /// limit. Turn it off for a proxy that must see each call.
+    /// Whether concurrent calls to one endpoint share requests; true by default. Each keeps its own outcome and
+    /// timeout. Turn it off for a proxy that must see each call.
     /// </summary>
     public bool ShareRequests { get; set; } = true;
 

@@ -65,7 +65,7 @@ public static class GrainDbClientServices
         return services.AddGrainDbCache(options => (options.Keyspace, options.Prefix) = (keyspace, prefix));
     }
 
-    /// <summary>Adds an <see cref="IDistributedCache"/> with its own time limit, or on a keyed client.</summary>
+    /// <summary>Adds an <see cref="IDistributedCache"/> with its own timeout, or on a keyed client.</summary>
     /// <param name="services">The program's services.</param>
     /// <param name="configure">Changes the options. It runs at once.</param>
     /// <exception cref="ArgumentException">An option is wrong.</exception>

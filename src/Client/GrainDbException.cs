@@ -4,7 +4,7 @@ using GrainDb.Shared;
 namespace GrainDb.Client;
 
 /// <summary>
-/// A request failed for good: the database refused it, or the client repeated it in vain until its time limit.
+/// A request failed for good: the database refused it, or the client retried it in vain until its timeout.
 /// <see cref="Outcome"/> says whether it took effect.
 /// </summary>
 public sealed class GrainDbException : Exception
@@ -28,7 +28,7 @@ public sealed class GrainDbException : Exception
 
     /// <summary>
     /// The error code, such as <c>keyspace_not_found</c>. <c>/problems/{code}</c> on a server explains it. The code is
-    /// <c>no_answer</c> if no endpoint answered, and <c>untrusted_certificate</c> if the client refused a server's
+    /// <c>no_answer</c> if no endpoint responded, and <c>untrusted_certificate</c> if the client refused a server's
     /// certificate.
     /// </summary>
     public string Code => Failure.Code;

@@ -8,7 +8,7 @@ public static class GrainDbHealthChecks
 {
     /// <summary>
     /// Adds a check that asks each endpoint of a client once whether it is ready, within 2 s. It is healthy as soon as
-    /// one is. Else its description says what each one answered. The client of a silo's own node asks that node. Use
+    /// one is. Else its description says what each one returned. The client of a silo's own node asks that node. Use
     /// the check for readiness, not for liveness: a restart does not bring a quorum back.
     /// </summary>
     /// <param name="checks">The program's health checks.</param>

@@ -7,7 +7,7 @@ using GrainDb.Shared;
 namespace GrainDb.Client;
 
 /// <summary>A key: 1 to 4 096 bytes, usually text. A string converts by itself.</summary>
-/// <remarks>Its JSON is an object with the bytes in base64. <see cref="KeyTextConverter"/> writes text.</remarks>
+/// <remarks>Its JSON is an object with the bytes in base64. <see cref="KeyTextConverter"/> writes a string.</remarks>
 [DataContract]
 public readonly struct Key : IEquatable<Key>
 {
@@ -23,9 +23,9 @@ public readonly struct Key : IEquatable<Key>
     /// <param name="bytes">The bytes. Do not change them afterwards.</param>
     public Key(ReadOnlyMemory<byte> bytes) => Bytes = bytes;
 
-    /// <summary>A key of text, as UTF-8.</summary>
-    /// <param name="text">The text.</param>
-    /// <exception cref="ArgumentException">The text has half of a surrogate pair.</exception>
+    /// <summary>A key from a string, as UTF-8.</summary>
+    /// <param name="text">The string.</param>
+    /// <exception cref="ArgumentException">The string has half of a surrogate pair.</exception>
     public Key(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -47,7 +47,7 @@ public readonly struct Key : IEquatable<Key>
     }
 
     /// <summary>The same as <see cref="Key(string)"/>.</summary>
-    /// <param name="text">The text.</param>
+    /// <param name="text">The string.</param>
     public static implicit operator Key(string text) => new(text);
 
     /// <summary>Whether two keys have the same bytes.</summary>
@@ -74,7 +74,7 @@ public readonly struct Key : IEquatable<Key>
         return hash.ToHashCode();
     }
 
-    /// <summary>The key as text. Bytes that are not UTF-8 become replacement characters.</summary>
+    /// <summary>The key as a string. Bytes that are not UTF-8 become replacement characters.</summary>
     public override string ToString() => Encoding.UTF8.GetString(Bytes.Span);
 
     /// <summary>Returns the path of the key below a route, such as <c>/v1/kv</c>.</summary>

@@ -5,13 +5,13 @@ using System.Text.Unicode;
 namespace GrainDb.Client;
 
 /// <summary>
-/// Writes a <see cref="Key"/> as text, <c>"issues/1"</c>, in place of <c>{"bytes":"aXNzdWVzLzE="}</c>, and reads both
-/// forms. Add it to <see cref="JsonSerializerOptions.Converters"/>, or name it in the
+/// Writes a <see cref="Key"/> as a string, <c>"issues/1"</c>, in place of <c>{"bytes":"aXNzdWVzLzE="}</c>, and reads
+/// both forms. Add it to <see cref="JsonSerializerOptions.Converters"/>, or name it in the
 /// <see cref="JsonConverterAttribute"/> of a member.
 /// </summary>
 /// <remarks>
-/// A key that is not UTF-8 has no text, so it keeps the form with <c>bytes</c>. As the key of a dictionary, where JSON
-/// allows only text, it is refused.
+/// A key that is not UTF-8 is no string, so it keeps the form with <c>bytes</c>. As the key of a dictionary, where JSON
+/// allows only strings, it is refused.
 /// </remarks>
 public sealed class KeyTextConverter : JsonConverter<Key>
 {
@@ -89,5 +89,5 @@ public sealed class KeyTextConverter : JsonConverter<Key>
     }
 
     private static JsonException NoKey(JsonSerializerOptions options) =>
-        new($"A key must be a text, or an object whose only member '{NameOfBytes(options)}' holds base64.");
+        new($"A key must be a string, or an object whose only member '{NameOfBytes(options)}' holds base64.");
 }

@@ -10,7 +10,7 @@ namespace GrainDb.Client;
 
 /// <summary>
 /// A strong keyspace: its reads see every acknowledged write. It costs nothing to make, and is thread-safe. All methods
-/// throw a <see cref="GrainDbException"/> when the database refuses the request, or nobody answers in time.
+/// throw a <see cref="GrainDbException"/> when the database refuses the request, or nobody responds in time.
 /// </summary>
 /// <typeparam name="T">Type of the values.</typeparam>
 public sealed partial class Keyspace<T> : IKeyspace<T>
@@ -40,7 +40,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
 
     /// <summary>
     /// The same keyspace, whose reads see at least what the session has seen and written. The nearest replica that has
-    /// all of that answers.
+    /// all of that responds.
     /// </summary>
     /// <param name="session">The session.</param>
     public Keyspace<T> In(Session session)
@@ -158,7 +158,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry that it stored.</returns>
     /// <exception cref="GrainDbException">
-    /// It failed. The code is <c>version_mismatch</c> if others changed the key until the time limit. After an unknown
+    /// It failed. The code is <c>version_mismatch</c> if others changed the key until the timeout. After an unknown
     /// outcome the function never runs again.
     /// </exception>
     /// <exception cref="ValueFormatException">The stored value is no <typeparamref name="T"/>.</exception>
@@ -327,7 +327,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// A value is no <typeparamref name="T"/>. Watch from its cursor to go on behind it.
     /// </exception>
     /// <exception cref="GrainDbException">
-    /// Nobody answered within the time limit at first. Or <c>cursor_compacted</c>: the changes after
+    /// Nobody responded within the timeout at first. Or <c>cursor_compacted</c>: the changes after
     /// <paramref name="from"/> are no longer stored. Scan the keyspace, and watch from there.
     /// </exception>
     public IAsyncEnumerable<Change<T>> WatchAsync(

@@ -27,8 +27,8 @@ public sealed class Lease : IAsyncDisposable
     public CancellationToken Lost => _keeper.Lost;
 
     /// <summary>
-    /// Ends the lease, and waits until its keys are gone. It never throws: if the database does not answer, the end is
-    /// repeated in the background, for at most its <see cref="Ttl"/>.
+    /// Ends the lease, and waits until its keys are gone. It never throws: if the database does not respond, the end is
+    /// retried in the background, for at most its <see cref="Ttl"/>.
     /// </summary>
     public ValueTask DisposeAsync() => _keeper.DisposeAsync();
 }

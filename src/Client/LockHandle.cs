@@ -33,8 +33,8 @@ public sealed class LockHandle : IAsyncDisposable
     internal string Version => Versions.ToText(Token);
 
     /// <summary>
-    /// Releases the lock, and never that of a later holder. It never throws: if the database does not answer, the
-    /// release is repeated in the background, for at most the ttl.
+    /// Releases the lock, and never that of a later holder. It never throws: if the database does not respond, the
+    /// release is retried in the background, for at most the ttl.
     /// </summary>
     public ValueTask DisposeAsync() => _held.Lease.DisposeAsync();
 

@@ -4,7 +4,7 @@ namespace GrainDb.Client;
 /// <typeparam name="T">Type of the values.</typeparam>
 /// <param name="Items">
 /// Its entries. They can be fewer than the limit before the last page too, or none: if they are large, if half of the
-/// time limit is over, or if the keyspace is partitioned by hash.
+/// timeout has expired, or if the keyspace is partitioned by hash.
 /// </param>
 /// <param name="Cursor">
 /// Gives the next page of the same range, also in another process; null on the last page.

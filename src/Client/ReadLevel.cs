@@ -3,7 +3,7 @@ using GrainDb.Client.Core;
 namespace GrainDb.Client;
 
 /// <summary>
-/// What a read may see. Weaker levels are answered by the nearest replica. Transactions and watches do not use it.
+/// What a read may see. Weaker levels are served by the nearest replica. Transactions and watches do not use it.
 /// </summary>
 public sealed class ReadLevel
 {
@@ -21,7 +21,7 @@ public sealed class ReadLevel
     internal string? Header { get; }
 
     /// <summary>
-    /// Nothing older than a given age. If the nearest replica cannot guarantee that, the leader answers.
+    /// Nothing older than a given age. If the nearest replica cannot guarantee that, the leader responds.
     /// </summary>
     /// <param name="age">From zero to a day.</param>
     public static ReadLevel NotOlderThan(TimeSpan age) =>

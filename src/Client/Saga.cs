@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace GrainDb.Client;
 
-/// <summary>A saga as it was when the database answered.</summary>
+/// <summary>A saga as it was when the database responded.</summary>
 /// <param name="Id">Its id.</param>
 /// <param name="Definition">Name of its definition.</param>
 /// <param name="Version">Version of its definition.</param>
@@ -38,7 +38,7 @@ public sealed record Saga(
     [JsonPropertyName("paused")]
     public bool IsPaused { get; init; }
 
-    /// <summary>In the answer to a signal: that its value was ignored, or no step uses its name. Else null.</summary>
+    /// <summary>In the response to a signal: that its value was ignored, or no step uses its name. Else null.</summary>
     public string? Warning { get; init; }
 
     /// <summary>Its steps, in the order of the definition.</summary>
@@ -58,7 +58,7 @@ public sealed record Saga(
     public override int GetHashCode() => HashCode.Combine(Id, Definition, Version, Status, Step, Reason, EndedAt);
 }
 
-/// <summary>One step of a saga, as it was when the database answered.</summary>
+/// <summary>One step of a saga, as it was when the database responded.</summary>
 /// <param name="Name">Its name in the definition.</param>
 /// <param name="Status">
 /// <c>notStarted</c>, <c>scheduled</c>, <c>completed</c>, <c>rejected</c>, <c>skipped</c>, <c>undoing</c> or
@@ -67,7 +67,7 @@ public sealed record Saga(
 /// <param name="FailedAttempts">The failed attempts in the present direction, forward or undoing.</param>
 /// <param name="Reason">Why its last attempt failed, or why a person settled it; otherwise null.</param>
 /// <param name="Input">What its service gets; null before it is scheduled, and for the JSON value null.</param>
-/// <param name="Output">What its service answered, or the output of a skip; null for none.</param>
+/// <param name="Output">What its service returned, or the output of a skip; null for none.</param>
 public sealed record SagaStepProgress(
     string Name,
     string Status,

@@ -13,7 +13,7 @@ namespace GrainDb.Client;
 
 /// <summary>
 /// Business processes that the database runs to their end, whichever node dies. All methods throw a
-/// <see cref="GrainDbException"/> when the database refuses the request, or nobody answers in time.
+/// <see cref="GrainDbException"/> when the database refuses the request, or nobody responds in time.
 /// </summary>
 public sealed class SagaClient
 {

@@ -27,7 +27,7 @@ public sealed class Session
         Token = token;
     }
 
-    /// <summary>Text that stands for all that the session has seen; null before its first answer.</summary>
+    /// <summary>A string that stands for all that the session has seen; null before its first response.</summary>
     public string? Token { get; private set; }
 
     /// <summary>

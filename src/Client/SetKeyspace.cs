@@ -3,7 +3,7 @@ using GrainDb.Client.Wire;
 namespace GrainDb.Client;
 
 /// <summary>
-/// An eventual keyspace of sets of texts (policy <c>crdt:orset</c>). If one client adds an element while another
+/// An eventual keyspace of sets of strings (policy <c>crdt:orset</c>). If one client adds an element while another
 /// removes it, it stays. A set has at most 1 MiB, and each write costs as much as the whole set.
 /// </summary>
 public sealed class SetKeyspace
@@ -21,7 +21,7 @@ public sealed class SetKeyspace
 
     /// <summary>Adds elements.</summary>
     /// <remarks>
-    /// If an attempt gets no answer, the client repeats it, and both can take effect. The first one then counts as a
+    /// If an attempt gets no response, the client retries it, and both can take effect. The first one then counts as a
     /// concurrent addition, which wins over a removal. So an element that you remove right afterwards can return.
     /// </remarks>
     /// <param name="key">The set.</param>
@@ -46,7 +46,7 @@ public sealed class SetKeyspace
     /// <param name="key">The set.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>Its elements; none if it does not exist.</returns>
-    /// <exception cref="ValueFormatException">Another program added an element that is not text.</exception>
+    /// <exception cref="ValueFormatException">Another program added an element that is not a string.</exception>
     public async Task<IReadOnlySet<string>> GetAsync(Key key, CancellationToken cancellationToken = default) =>
         await _calls.ReadAsync(key, cancellationToken) is { } found
             ? found.Value.Read(key, WireJson.Default.HashSetString)
@@ -58,7 +58,7 @@ public sealed class SetKeyspace
     /// </summary>
     /// <param name="prefix">Only keys that begin with this. The database still reads all keys.</param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
-    /// <exception cref="ValueFormatException">Another program added an element that is not text.</exception>
+    /// <exception cref="ValueFormatException">Another program added an element that is not a string.</exception>
     public IAsyncEnumerable<KeyValuePair<Key, IReadOnlySet<string>>> ListAsync(
         Key prefix = default,
         CancellationToken cancellationToken = default

@@ -53,7 +53,7 @@ public sealed partial class Transaction
 
     /// <summary>
     /// The snapshot that it reads. Over HTTP a transaction usually begins with its first call. Before that, this
-    /// property begins it, and blocks its thread until the database has answered.
+    /// property begins it, and blocks its thread until the database has responded.
     /// </summary>
     /// <exception cref="GrainDbException">The transaction could not begin.</exception>
     public string ReadTimestamp => Open.ReadTimestamp;

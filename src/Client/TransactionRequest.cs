@@ -132,8 +132,8 @@ public sealed class TransactionRequest : IJsonOnDeserializing
         if (IdempotencyKey is not null && UniqueRule.Covering(keyspace.Rules, name) is { } rule)
             throw new InvalidOperationException(
                 $"A request with an {nameof(IdempotencyKey)} cannot put {name}, which the unique rule '{rule.Name}' "
-                    + "binds: a repetition would have other checks, and so be another request. Leave the key out, and "
-                    + $"let {nameof(CheckExists)} or {nameof(CheckVersion)} keep a repetition from writing again."
+                    + "binds: a retry would have other checks, and so be another request. Leave the key out, and "
+                    + $"let {nameof(CheckExists)} or {nameof(CheckVersion)} keep a retry from writing again."
             );
         return Write(new(NameOf(keyspace, key), blob, ttl) { Lease = keyspace.LeaseId }, keyspace.Rules);
     }

@@ -48,7 +48,7 @@ public sealed class TransactionResult
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
     /// <exception cref="InvalidOperationException">
-    /// The answer does not say: the transaction is not committed, or did not delete the key.
+    /// The response does not say: the transaction is not committed, or did not delete the key.
     /// </exception>
     public bool Existed<T>(Keyspace<T> keyspace, Key key)
     {
@@ -59,7 +59,7 @@ public sealed class TransactionResult
             && _reply.Writes[place].Existed is { } existed
             ? existed
             : throw new InvalidOperationException(
-                $"The answer does not say whether a delete found the key '{key}' of {keyspace.Name}."
+                $"The response does not say whether a delete found the key '{key}' of {keyspace.Name}."
             );
     }
 

@@ -364,7 +364,7 @@ internal sealed class Enrolment(
             }
 
             await PauseAsync(
-                $"no group of region {region} answers, and neither does that of region {admission.FirstRegion}, "
+                $"no group of region {region} responds, and neither does that of region {admission.FirstRegion}, "
                     + "which founds new regions",
                 stopping
             );

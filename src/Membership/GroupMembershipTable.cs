@@ -149,7 +149,7 @@ internal sealed class GroupMembershipTable(
             Member.Silo = null;
     }
 
-    private static TimeoutException NoLeader() => new("the leader of the membership group does not answer");
+    private static TimeoutException NoLeader() => new("the leader of the membership group does not respond");
 
     private void Refresh(int version)
     {

@@ -43,7 +43,7 @@ internal sealed class JoinTokens(Func<GroupMember> member, TimeProvider time) : 
 
     private async Task<JoinTokenInfo[]> ChangeAsync(TokenChange change, CancellationToken cancellationToken)
     {
-        const string Silent = "the leader of the membership group does not answer";
+        const string Silent = "the leader of the membership group does not respond";
         return await member().Link.AskAsync(Calls.Tokens, change, CallTimeout, cancellationToken)
             ?? throw new GrainDbException(
                 change is (null, null)

@@ -173,7 +173,7 @@ internal sealed class LeaderLink(
             answer is null ? problem
             : addresses.IsRemote(answer.Sender.Region)
                 ? $"node {answer.Sender.Node} is in region {answer.Sender.Region}"
-            : $"node {answer.Sender.Node} answers";
+            : $"node {answer.Sender.Node} responds";
         if (answer?.Addresses is { } known)
             addresses.Merge(known);
         if (answer?.ShutOut is { } removals)

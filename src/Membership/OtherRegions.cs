@@ -104,7 +104,7 @@ internal sealed class OtherRegions(
             if (answer is null)
                 verdict = new Verdict(
                     VerdictKind.Wait,
-                    $"its region does not know the token, and region {region} does not answer"
+                    $"its region does not know the token, and region {region} does not respond"
                 );
             else if (answer.Verdict != Verdict.BadToken)
                 return answer;

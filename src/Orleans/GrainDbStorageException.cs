@@ -3,7 +3,7 @@ using GrainDb.Client;
 namespace GrainDb.Providers;
 
 /// <summary>
-/// The database refused a provider's call, or did not answer in time. It also reaches the grain's caller.
+/// The database refused a provider's call, or did not respond in time. It also reaches the grain's caller.
 /// </summary>
 /// <param name="code">The error code.</param>
 /// <param name="outcome">Whether the call took effect.</param>

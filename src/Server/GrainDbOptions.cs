@@ -73,7 +73,7 @@ public sealed class GrainDbOptions
     public string? S3Encryption { get; set; }
 
     /// <summary>
-    /// Time limit of a call of the node's client, from 1 ms to 60 s; 10 s by default. A transaction is repeated for
+    /// Timeout of a call of the node's client, from 1 ms to 60 s; 10 s by default. A transaction is retried for
     /// this long, unless its options name another time.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);

@@ -39,7 +39,7 @@ public sealed class StepContext(
     public CancellationToken CancellationToken => cancellationToken;
 
     /// <summary>
-    /// In an undo, the output of the step. Null if the saga has none, for example because the answer was lost. The
+    /// In an undo, the output of the step. Null if the saga has none, for example because the response was lost. The
     /// step may have had its effect even so.
     /// </summary>
     public JsonElement? Output { get; init; }

@@ -129,8 +129,9 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Kills a node: from one moment to the next it answers nobody and writes nothing, and its connections break. When
-    /// the call returns, the other nodes know that it is dead. They learn that as fast of a process on the same host.
+    /// Kills a node: from one moment to the next it responds to nobody and writes nothing, and its connections break.
+    /// When the call returns, the other nodes know that it is dead. They learn that as fast of a process on the same
+    /// host.
     /// <para>
     /// What differs from <c>kill -9</c>: the code of the node runs on for a while, without effect on files and other
     /// nodes. So your own code in it may still call what is outside the database.
@@ -167,7 +168,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
 
     /// <summary>
     /// From now on messages between two nodes get lost, and neither node is told. Both still reach the other nodes, and
-    /// answer HTTP. A node that most others do not hear is declared dead, and ends after about a minute.
+    /// serve HTTP. A node that most others do not hear is declared dead, and ends after about a minute.
     /// </summary>
     public Task CutAsync(ClusterNode one, ClusterNode other)
     {
@@ -178,7 +179,8 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// From now on messages from one node to another get lost: requests that way, and answers to requests of the other.
+    /// From now on messages from one node to another get lost: requests that way, and responses to requests of the
+    /// other.
     /// </summary>
     public Task CutOneWayAsync(ClusterNode from, ClusterNode to)
     {
@@ -190,7 +192,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
 
     /// <summary>
     /// Cuts all nodes of a region off from those of the other regions, and waits until both sides have noticed. All go
-    /// on answering HTTP.
+    /// on serving HTTP.
     /// </summary>
     /// <exception cref="ArgumentException">The cluster has no such region.</exception>
     public Task CutRegionAsync(string region)
@@ -430,7 +432,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
                         !node.IsRunning
                             || Sees(node, other) == (other.IsRunning && !Network.IsCut(node.Name, other.Name))
                     ),
-                $"{node} knows whether {other} answers"
+                $"{node} knows whether {other} responds"
             );
 
         static bool Sees(ClusterNode node, ClusterNode other) =>

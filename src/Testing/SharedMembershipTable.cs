@@ -9,7 +9,7 @@ internal sealed class SharedMembershipTable(IMembershipTable shared, Network net
     : IMembershipTable
 {
     private IMembershipTable Table =>
-        network.ReachesTable(silo) ? shared : throw new TimeoutException("the membership table does not answer");
+        network.ReachesTable(silo) ? shared : throw new TimeoutException("the membership table does not respond");
 
     public Task InitializeMembershipTable(bool tryInitTableVersion) =>
         Table.InitializeMembershipTableAsync(tryInitTableVersion, CancellationToken.None);

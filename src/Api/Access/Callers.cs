@@ -81,7 +81,7 @@ internal sealed class Callers : IDisposable
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw BadInput.Of(ErrorCode.Unavailable, "The catalog does not answer.");
+            throw BadInput.Of(ErrorCode.Unavailable, "The catalog does not respond.");
         }
     }
 

@@ -15,13 +15,13 @@ internal static class AccessRoutes
             .MapGroup("/v1/admin")
             .Needs(Permission.Admin)
             .WithTags("Access")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithErrors(ErrorCode.Unavailable);
         group
             .MapPost("/keys", (Delegate)keys.CreateAsync)
             .WithName("createApiKey")
             .WithSummary("Create an API key")
-            .WithDescription("The key works at every node at once. Only this answer has its secret.")
+            .WithDescription("The key works at every node at once. Only this response has its secret.")
             .WithJsonBody(typeof(ApiKeyBody), required: true)
             .WithAnswer(StatusCodes.Status201Created, "The key with its secret.", typeof(ApiKeyView))
             .WithErrors(

@@ -24,9 +24,9 @@ internal static class AdminRoutes
                 "Removes versions that are older than their keyspace's retention now, "
                     + "instead of at the next scheduled time, and erases them from the files. "
                     + "It takes the strong ranges that are in memory, and waits for their leaders. "
-                    + "The answer lists the ranges that may still have such versions."
+                    + "The response lists the ranges that may still have such versions."
             )
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 60s by default, and at most.")
             .WithAnswer(
                 StatusCodes.Status202Accepted,
                 "The versions are removed, except in the pending ranges.",
@@ -39,7 +39,7 @@ internal static class AdminRoutes
             .Needs(Permission.Operator)
             .WithSummary("Write all checkpoints")
             .WithDescription("Writes a checkpoint of every range that is in memory.")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 60s by default, and at most.")
             .WithAnswer(
                 StatusCodes.Status202Accepted,
                 "The numbers of written checkpoints and idle ranges, and the failures.",
@@ -54,10 +54,10 @@ internal static class AdminRoutes
             .WithSummary("Look for damaged replicas")
             .WithDescription(
                 "Opens the replicas of a few ranges on all their nodes, because an idle replica hides its damage. "
-                    + "Repeat the request with the answer's next as from, until there is none."
+                    + "Repeat the request with the response's next as from, until there is none."
             )
             .WithQuery("from", "The lowest id of those ranges; 0 by default.", ParameterType.Integer)
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 60s by default, and at most.")
             .WithAnswer(StatusCodes.Status200OK, "The replicas that are not known to be sound.", typeof(ReplicaCheck))
             .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
         group
@@ -70,7 +70,7 @@ internal static class AdminRoutes
                 "After graindb init --nodes, writes are refused until those nodes have the copies of all ranges. "
                     + "This ends that wait for good. It does nothing if the database does not wait."
             )
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 60s by default, and at most.")
             .WithAnswer(StatusCodes.Status204NoContent, "All nodes take writes within about a second.")
             .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
         group

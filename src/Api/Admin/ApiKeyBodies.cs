@@ -38,7 +38,7 @@ internal sealed record ApiKeyScope
     public string? Name { get; init; }
 
     [
-        Description("Only the keys that begin with this text; at most 256 bytes."),
+        Description("Only the keys that begin with this string; at most 256 bytes."),
         JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
     ]
     public string? Prefix { get; init; }
@@ -63,7 +63,7 @@ internal sealed record ApiKeyView(
 )
 {
     [
-        Description("The secret. Only the answer that creates the key has it."),
+        Description("The secret. Only the response that creates the key has it."),
         JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
     ]
     public string? Key { get; init; }

@@ -20,7 +20,7 @@ internal sealed class ApiKeysApi(IApiKeyStore keys, TimeProvider time)
         QueryParameters.Read(context);
         IdempotencyKey.Refuse(
             context.Request.Headers,
-            "the database does not store the secret, so it cannot repeat the answer."
+            "the database does not store the secret, so it cannot repeat the response."
         );
         var (key, secret) = ApiKeyBinder.Bind(
             await JsonBody.ReadAsync(context, ApiKeyJson.Default.ApiKeyBody, MaxBodyBytes),

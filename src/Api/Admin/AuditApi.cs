@@ -17,7 +17,7 @@ internal sealed record AuditView(
     [property: Description("The IP address of the connection.")] string? Address,
     [property: Description("The id of the operation in this document.")] string Action,
     [property: Description("The path of the request.")] string Target,
-    [property: Description("The status of the answer; null while the act runs, and if its node died meanwhile.")]
+    [property: Description("The status of the response; null while the act runs, and if its node died meanwhile.")]
         int? Status,
     string? Detail
 );

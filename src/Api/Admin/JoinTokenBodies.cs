@@ -19,7 +19,7 @@ internal sealed record JoinTokenBody
 internal sealed record JoinTokenView(string Id, string Name, string CreatedAt, string ExpiresAt)
 {
     [
-        Description("The secret. Only the answer that creates the token has it."),
+        Description("The secret. Only the response that creates the token has it."),
         JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
     ]
     public string? Token { get; init; }

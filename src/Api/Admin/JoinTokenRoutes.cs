@@ -16,14 +16,14 @@ internal static class JoinTokenRoutes
             .MapGroup("/v1/admin")
             .Needs(Permission.Admin)
             .WithTags("Access")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithErrors(ErrorCode.Unavailable, ErrorCode.UnsupportedForFamily);
         group
             .MapPost("/tokens", (Delegate)tokens.CreateAsync)
             .WithName("createJoinToken")
             .WithSummary("Create a join token")
             .WithDescription(
-                "New nodes join the cluster with it. Only this answer has its secret. "
+                "New nodes join the cluster with it. Only this response has its secret. "
                     + $"Only a cluster with its own membership has tokens, at most {JoinTokenLimits.MaxTokens}."
             )
             .WithJsonBody(typeof(JoinTokenBody), required: true)

@@ -29,7 +29,7 @@ internal sealed class JoinTokensApi(IJoinTokens? tokens, TimeProvider time)
         QueryParameters.Read(context);
         IdempotencyKey.Refuse(
             context.Request.Headers,
-            "the database does not store the secret, so it cannot repeat the answer."
+            "the database does not store the secret, so it cannot repeat the response."
         );
         var body = await JsonBody.ReadAsync(context, JoinTokenJson.Default.JoinTokenBody, MaxBodyBytes);
         var name = CredentialMembers.ReadName(body.Name);

@@ -20,7 +20,7 @@ internal static class BackupRoutes
             .WithTags("Backups")
             .WithHeader(
                 KeyRequest.TimeoutHeader,
-                "Time limit of the request, not of the job: 10s by default, 60s at most."
+                "Timeout of the request, not of the job: 10s by default, 60s at most."
             )
             .Needs(Permission.Admin)
             .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
@@ -58,7 +58,7 @@ internal static class BackupRoutes
             .WithDescription(
                 "Restores all keyspaces into a new cluster, or one under a free name. "
                     + "They appear together when the job is done. "
-                    + "A backup has no idempotency keys, so a repeated request can take effect again. "
+                    + "A backup has no idempotency keys, so a retried request can take effect again. "
                     + "A lock that was taken after the restored moment can get a second holder."
             )
             .WithJsonBody(typeof(RestoreBody), required: true)

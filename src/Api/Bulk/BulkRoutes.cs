@@ -33,7 +33,7 @@ internal static class BulkRoutes
                     + "Any node takes the cursor, and it does not expire. Unlike a get, a listing repairs no replica."
             )
             .WithPath("keyspace", "Name of the keyspace.")
-            .WithQuery("prefix", "Only keys that begin with this text. The database still reads all keys.")
+            .WithQuery("prefix", "Only keys that begin with this string. The database still reads all keys.")
             .WithQuery("prefix64", "The prefix as base64url.")
             .WithQuery(
                 "limit",
@@ -43,7 +43,7 @@ internal static class BulkRoutes
             .WithQuery("keysOnly", "Leave the values out.", ParameterType.Boolean)
             .WithExactValues()
             .WithQuery(ScanQueries.CursorParameter, "The cursor of the previous page, with the same prefix.")
-            .WithLevel("one, quorum (default), all or r=n: so many replicas must answer. ")
+            .WithLevel("one, quorum (default), all or r=n: so many replicas must respond. ")
             .WithAnswer(StatusCodes.Status200OK, "A page.", typeof(ListPage))
             .WithErrors(KeyRouteDocs.EventualReadErrors);
 
@@ -59,7 +59,7 @@ internal static class BulkRoutes
                     + "The load is not atomic: after outcome_unknown, send it again."
             )
             .WithBody("A frame of puts, which docs/formats/writes.md describes.", new ContentDoc(WriteFrame.MediaType))
-            .WithLevel("one, quorum (default), all or w=n: so many replicas must answer, and store each row durably. ")
+            .WithLevel("one, quorum (default), all or w=n: so many replicas must respond, and store each row durably. ")
             .WithNotAfter()
             .WithAnswer(StatusCodes.Status200OK, "All rows are stored, except those that it lists.", typeof(LoadedRows))
             .WithErrors([
@@ -75,6 +75,6 @@ internal static class BulkRoutes
             .WithHeader(Consistency.Header, levels + EventualDocs.RegionLevels)
             .WithHeader(
                 KeyRequest.TimeoutHeader,
-                "Time limit of the operation, like 500ms or 2s: 10s by default, at most 60s."
+                "Timeout of the operation, like 500ms or 2s: 10s by default, at most 60s."
             );
 }

@@ -26,7 +26,7 @@ internal sealed class LoadApi(IEventualLoads loads, IKeyspaceDirectory directory
                 "A load does not support If-Match and If-None-Match. "
                     + "To leave out keys that exist, set flag 1 of the frame."
             );
-        IdempotencyKey.Refuse(headers, "a repeated load replaces the values that it has stored.");
+        IdempotencyKey.Refuse(headers, "a retried load replaces the values that it has stored.");
         var notAfter = NotAfterHeader.Read(headers);
         if (!WriteFrames.IsMediaType(context.Request.ContentType))
             throw BadInput.Of(ErrorCode.UnsupportedMediaType, $"The body must have the type {WriteFrame.MediaType}.");

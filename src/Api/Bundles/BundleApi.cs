@@ -67,12 +67,12 @@ internal sealed class BundleApi(
             .WithSummary("Send independent requests together")
             .WithDescription(
                 $"For client libraries. Runs at most {BundlePart.MaxCount} requests for single keys or for "
-                    + "transactions at once, each with its own headers and its own answer."
+                    + "transactions at once, each with its own headers and its own response."
             )
             .WithBody($"The requests; at most {BundlePart.MaxBytes} bytes.", new ContentDoc(BundlePart.MediaType))
             .WithAnswer(
                 StatusCodes.Status200OK,
-                "The answers in the same form, in the order in which they end.",
+                "The responses in the same form, in the order in which they end.",
                 new ContentDoc(BundlePart.MediaType)
             )
             .WithErrors(ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType);

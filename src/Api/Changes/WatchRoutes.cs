@@ -34,7 +34,7 @@ internal static class WatchRoutes
             )
             .WithExactValues()
             .WithHeader(WatchRequest.LastEventIdHeader, "The id of the last event that you received; replaces from.")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit until the first answer: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout until the first response: 10s by default, at most 60s.")
             .WithAnswer(
                 StatusCodes.Status200OK,
                 "Server-sent events put and delete, whose data is an event of the long poll without event and cursor, "

@@ -17,7 +17,7 @@ internal sealed record ResolveBody
     [Description("true: delete the key.")]
     public bool? Delete { get; init; }
 
-    [Description("The new value, as text.")]
+    [Description("The new value, as a string.")]
     public string? Value { get; init; }
 
     [Description("The new value, as any JSON.")]
@@ -66,7 +66,7 @@ internal sealed record ResolvedConflict
     public required bool Dismissed { get; init; }
 
     [Description(
-        "Nodes that did not answer. If they have recorded the conflict, it is listed again once they answer. "
+        "Nodes that did not respond. If they have recorded the conflict, it is listed again once they respond. "
             + "Then resolve it again."
     )]
     public required IReadOnlyList<string> Missing { get; init; }
@@ -81,7 +81,7 @@ internal sealed record ConflictList(
     IReadOnlyList<ConflictRow> Conflicts,
     [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor,
     [property: Description(
-        "Nodes that did not answer, or have not listed their lost writes yet. "
+        "Nodes that did not respond, or have not listed their lost writes yet. "
             + "The page lacks conflicts that only they know."
     )]
         IReadOnlyList<string> Missing
@@ -128,6 +128,6 @@ internal sealed record LoserRow(
     [Description("true: that transaction was prepared here, and its outcome is not known. Absent otherwise.")]
     public bool? Undecided { get; init; }
 
-    [Description("The digest of the lease of a put that a failover lost. Do not repeat such a put without a lease.")]
+    [Description("The digest of the lease of a put that a failover lost. Do not retry such a put without a lease.")]
     public string? LeaseDigest { get; init; }
 }

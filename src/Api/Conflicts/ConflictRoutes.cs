@@ -35,7 +35,7 @@ internal static class ConflictRoutes
             )
             .WithQuery(ConflictsApi.CursorParameter, "The cursor of the previous page, of the same keyspace.")
             .WithExactValues()
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithAnswer(StatusCodes.Status200OK, "A page.", typeof(ConflictList))
             .WithErrors(
                 ErrorCode.KeyspaceNotFound,
@@ -65,7 +65,7 @@ internal static class ConflictRoutes
                 "How many replicas must store the write: one, quorum (default), all or w=n. "
                     + EventualDocs.RegionLevels
             )
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithAnswer(StatusCodes.Status200OK, "The conflict is resolved.", typeof(ResolvedConflict))
             .WithEventualHeaders(write: true)
             .WithErrors([

@@ -14,7 +14,7 @@ internal static partial class ErrorLog
         string traceId
     );
 
-    [LoggerMessage(4001, LogLevel.Debug, "The client of {Method} disconnected before the answer")]
+    [LoggerMessage(4001, LogLevel.Debug, "The client of {Method} disconnected before the response")]
     public static partial void RequestAborted(ILogger logger, string method);
 
     [LoggerMessage(4002, LogLevel.Debug, "Kestrel refused a request: {Reason}")]

@@ -29,7 +29,7 @@ internal static class ErrorTable
             400,
             "The request is wrong",
             "A header, query parameter or body is malformed or out of bounds. The detail says which one and where. "
-                + "Correct the request; repeated, it fails again."
+                + "Correct the request; a retry fails again."
         ),
         NotApplied(
             ErrorCode.InvalidKey,
@@ -103,7 +103,7 @@ internal static class ErrorTable
             "Too few other nodes",
             "The other nodes cannot hold every replica that this one holds. "
                 + "Add a node, activate one, or lower the replication factor of the keyspaces that the detail names. "
-                + "In a recovery: a node that counts as lost answers."
+                + "In a recovery: a node that counts as lost responds."
         ),
         NotApplied(
             ErrorCode.PlanNotFound,
@@ -220,7 +220,7 @@ internal static class ErrorTable
             "overloaded",
             429,
             "Overloaded",
-            "The node has too many requests, or the range has no room for another Idempotency-Key. "
+            "The node has too many requests, or the range has no space for another Idempotency-Key. "
                 + "Nothing was applied. Retry after the time in Retry-After, with jitter."
         ),
         NotApplied(
@@ -229,7 +229,7 @@ internal static class ErrorTable
             503,
             "The memory is full",
             "A node has no memory for more data. Nothing was applied, and reads continue. "
-                + "Writes pass again after the operator has made room, or a retention has passed."
+                + "Writes pass again after the operator has freed space, or a retention has passed."
         ),
         NotApplied(
             ErrorCode.Unavailable,
@@ -245,7 +245,7 @@ internal static class ErrorTable
             Outcome.Unknown,
             "The outcome is unknown",
             "The write may have happened, or can still happen. To find out, use GET /v1/txn/{id} if there is a "
-                + "txnId, repeat the request with the same Idempotency-Key if it had one, or read the key."
+                + "txnId, retry the request with the same Idempotency-Key if it had one, or read the key."
         ),
         new(
             ErrorCode.Corruption,
@@ -297,7 +297,7 @@ internal static class ErrorTable
             "txn_expired",
             410,
             "The transaction has ended",
-            "It reached its time limit, was rolled back, or lost its coordinating node. "
+            "It reached its timeout, was rolled back, or lost its coordinating node. "
                 + "Nothing was applied. Begin another one."
         ),
         NotApplied(
@@ -312,7 +312,7 @@ internal static class ErrorTable
             "idempotency_in_progress",
             409,
             "The same request is still running",
-            "Repeat the request after the time in Retry-After. You then get the answer of the first one."
+            "Retry the request after the time in Retry-After. You then get the response of the first one."
         ),
         NotApplied(
             ErrorCode.UntimelyAttempt,
@@ -320,7 +320,7 @@ internal static class ErrorTable
             409,
             "The attempt is outside its time",
             "GrainDb-Not-After has passed, or is more than two minutes ahead. The member now has the database's time. "
-                + "If you still want the write, repeat it with a time that is derived from that."
+                + "If you still want the write, retry it with a time that is derived from that."
         ),
         NotApplied(
             ErrorCode.IdempotencyMismatch,
@@ -335,8 +335,8 @@ internal static class ErrorTable
             "idempotency_answer_dropped",
             507,
             Outcome.Applied,
-            "The request has taken effect, and its answer is gone",
-            "An earlier request with this Idempotency-Key took effect, and its answer was dropped for lack of room. "
+            "The request has taken effect, and its response is gone",
+            "An earlier request with this Idempotency-Key took effect, and its response was dropped for lack of space. "
                 + "Do not send it again with a new key. The detail has its commit timestamp, at which you can read."
         ),
         new(
@@ -346,7 +346,7 @@ internal static class ErrorTable
             Outcome.Applied,
             "The write has taken effect, on too few replicas",
             "A majority has the write, but not all the replicas that its level all or regions=n names. They catch up "
-                + "by themselves. To wait for that, repeat the request with the same Idempotency-Key."
+                + "by themselves. To wait for that, retry the request with the same Idempotency-Key."
         ),
         NotApplied(
             ErrorCode.NotAnInteger,
@@ -360,7 +360,7 @@ internal static class ErrorTable
             "region_unreachable",
             503,
             "A region cannot be reached",
-            "The request needs a region of which no node answers. Nothing was applied. "
+            "The request needs a region of which no node responds. Nothing was applied. "
                 + "GET /v1/regions shows what this node reaches."
         ),
         NotApplied(
@@ -484,7 +484,7 @@ internal static class ErrorTable
             "index_needed",
             400,
             "The order needs an index",
-            "Without one, a query orders up to 100 000 matches, and must pass all keys within its time limit. "
+            "Without one, a query orders up to 100 000 matches, and must pass all keys within its timeout. "
                 + "The detail has a definition that fits, if one can."
         ),
         NotApplied(

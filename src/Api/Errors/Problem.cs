@@ -41,7 +41,7 @@ internal sealed record Problem
     )]
     public bool? Final { get; init; }
 
-    [Description("With outcome_unknown: true if a repetition cannot find the outcome out. Otherwise absent.")]
+    [Description("With outcome_unknown: true if a retry cannot find the outcome out. Otherwise absent.")]
     public bool? Undecidable { get; init; }
 
     [Description("With version_mismatch: the key's version; null when the key does not exist.")]

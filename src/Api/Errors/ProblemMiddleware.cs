@@ -57,11 +57,11 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILogger<ProblemMid
             ),
             OperationCanceledException when readOnly => Failure.NotApplied(
                 ErrorCode.Unavailable,
-                "The read did not finish within its time limit."
+                "The read did not finish within its timeout."
             ),
             OperationCanceledException => Failure.Unknown(
                 ErrorCode.OutcomeUnknown,
-                "The request did not finish within its time limit. It can still take effect."
+                "The request did not finish within its timeout. It can still take effect."
             ),
             OutOfMemoryException when readOnly => Failure.NotApplied(
                 ErrorCode.Unavailable,

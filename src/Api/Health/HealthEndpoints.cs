@@ -51,7 +51,7 @@ internal static class HealthEndpoints
             .MapGet("/live", Live)
             .WithName("GetLiveness")
             .WithSummary("Check liveness")
-            .WithDescription("Succeeds while the process answers. Checks nothing else.");
+            .WithDescription("Succeeds while the process responds. Checks nothing else.");
         health
             .MapGet("/ready", ReadyAsync)
             .WithName("GetReadiness")

@@ -95,7 +95,7 @@ internal sealed class NodeReadiness
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return $"no answer within {timeout.TotalSeconds} s";
+            return $"no response within {timeout.TotalSeconds} s";
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {

@@ -33,7 +33,7 @@ internal sealed record BatchPut : PutOperand
     [Description("* if the key must not exist.")]
     public string? IfNoneMatch { get; init; }
 
-    [Description("In eventual keyspaces: the context from an earlier answer.")]
+    [Description("In eventual keyspaces: the context from an earlier response.")]
     public string? Context { get; init; }
 }
 
@@ -50,6 +50,6 @@ internal sealed record BatchDelete : KeyOperand
     [Description("A version, or * if the key must exist.")]
     public string? IfMatch { get; init; }
 
-    [Description("In eventual keyspaces: the context from an earlier answer.")]
+    [Description("In eventual keyspaces: the context from an earlier response.")]
     public string? Context { get; init; }
 }

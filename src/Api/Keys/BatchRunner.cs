@@ -106,7 +106,7 @@ internal sealed class BatchRunner(
             return Failed(
                 Failure.NotApplied(
                     ErrorCode.Unavailable,
-                    "The time limit of the batch was over before this operation began."
+                    "The timeout of the batch expired before this operation began."
                 )
             );
 

@@ -89,7 +89,7 @@ internal sealed record WriteExplanation
     public required ServedByView? ServedBy { get; init; }
 
     [Description(
-        "The replies of the replicas up to the answer; empty when not known. "
+        "The replies of the replicas before the response; empty when not known. "
             + "The write is committed once a majority has replied ok."
     )]
     public required IReadOnlyList<ReplicaVoteView> Replicas { get; init; }

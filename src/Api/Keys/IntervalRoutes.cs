@@ -55,6 +55,6 @@ internal static class IntervalRoutes
             .WithTags("Keys")
             .WithPath("keyspace", "Name of the keyspace.")
             .WithBounds()
-            .WithQuery(ScanQueries.CursorParameter, "The cursor of the previous answer, with the same query.")
+            .WithQuery(ScanQueries.CursorParameter, "The cursor of the previous response, with the same query.")
             .WithResponseHeader(KeyHeaders.Session, "The session's new token.");
 }

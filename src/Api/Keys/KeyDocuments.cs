@@ -133,7 +133,7 @@ internal sealed record BatchResultRow(
     [Description("Of a refusal: true if it holds for all attempts with this Idempotency-Key. Otherwise absent.")]
     public bool? Final { get; init; }
 
-    [Description("With outcome_unknown: true if a repetition cannot find the outcome out. Otherwise absent.")]
+    [Description("With outcome_unknown: true if a retry cannot find the outcome out. Otherwise absent.")]
     public bool? Undecidable { get; init; }
 
     [Description("With untimely_attempt: the database's time, in RFC 3339.")]

@@ -129,7 +129,7 @@ internal static class KeyRouteDocs
 
     public static IEndpointConventionBuilder WithBounds(this IEndpointConventionBuilder builder) =>
         builder
-            .WithQuery("prefix", "Only keys that begin with this text.")
+            .WithQuery("prefix", "Only keys that begin with this string.")
             .WithQuery("prefix64", "The prefix as base64url.")
             .WithQuery("start", "First key of the interval.")
             .WithQuery("start64", "The first key as base64url.")
@@ -187,9 +187,9 @@ internal static class KeyRouteDocs
         builder
             .WithHeader(
                 "If-None-Match",
-                "Versions in quotes, or *. The answer is 304 if one of them is the key's version."
+                "Versions in quotes, or *. Returns 304 if one of them is the key's version."
             )
-            .WithHeader("If-Match", "Versions in quotes, or *. The answer is 412 if none of them is the key's version.")
+            .WithHeader("If-Match", "Versions in quotes, or *. Returns 412 if none of them is the key's version.")
             .WithAnswer(StatusCodes.Status304NotModified, "If-None-Match has the key's version.")
             .WithResponseHeader(KeyHeaders.ExpiresAt, ExpiresAtText)
             .WithResponseHeader(KeyHeaders.LeaseDigest, "The digest of the key's lease; absent for none.")

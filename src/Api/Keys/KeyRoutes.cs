@@ -52,7 +52,7 @@ internal static class KeyRoutes
             .WithSummary(KeyRouteDocs.Summary("Store a value", inPath))
             .WithDescription(
                 "Returns when the value is durable on a majority of the range's replicas. "
-                    + "With consistency all, it waits for all replicas until the time limit. On "
+                    + "With consistency all, it waits for all replicas until the timeout. On "
                     + "eventual keyspaces it waits for as many replicas as the consistency says."
             )
             .WithQuery(
@@ -109,7 +109,7 @@ internal static class KeyRoutes
             .WithTags(Tag)
             .WithSummary("Read a value")
             .WithDescription(
-                "Reads the newest value by default. With GrainDb-Consistency a nearby replica can answer "
+                "Reads the newest value by default. With GrainDb-Consistency a nearby replica can respond "
                     + "with an older one, and with asOf you read the past."
             )
             .WithGetParameters()
@@ -158,7 +158,7 @@ internal static class KeyRoutes
             .WithDescription(
                 "Returns a page of keys. All pages of a scan have the same snapshot. "
                     + "With ?key64=, a key as base64url, the request is no scan: "
-                    + "it has the parameters and answers of getKey."
+                    + "it has the parameters and responses of getKey."
             )
             .WithScan()
             .WithQuery(
@@ -179,7 +179,7 @@ internal static class KeyRoutes
             .WithSummary(KeyRouteDocs.Summary("Get a key's history", inPath))
             .WithDescription(
                 "Returns the retained versions of a key, newest first. "
-                    + "The leader always answers, whatever the consistency is."
+                    + "The leader always responds, whatever the consistency is."
             )
             .WithQuery(
                 HistoryApi.LimitParameter,
@@ -196,7 +196,7 @@ internal static class KeyRoutes
             )
             .WithResponseHeader(
                 KeyHeaders.ServedBy,
-                "The replica that answered: region=eu, range=17, node=node2, role=leader."
+                "The replica that responded: region=eu, range=17, node=node2, role=leader."
             )
             .WithResponseHeader(KeyHeaders.Session, "The session's token.")
             .WithErrors(KeyRouteDocs.ReadErrors);
@@ -213,7 +213,7 @@ internal static class KeyRoutes
                 "Runs at most 1000 operations: those on the same key in order, others in parallel. "
                     + "The batch is not atomic."
             )
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit of the whole batch: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout of the whole batch: 10s by default, at most 60s.")
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithExactValues()
             .WithJsonBody(typeof(BatchBody), required: true)
@@ -250,8 +250,8 @@ internal static class KeyRoutes
                 Consistency.Header,
                 "quorum (default): wait until the write is durable on a majority of the replicas. "
                     + "all: wait for all voters. regions=n: wait until n regions, the home included, "
-                    + "have it on a voter or a reader. If they have not confirmed it at the time limit, the "
-                    + "answer is level_not_reached, although the write has taken effect. "
+                    + "have it on a voter or a reader. If they have not confirmed it by the timeout, the "
+                    + "response is level_not_reached, although the write has taken effect. "
                     + EventualDocs.WriteLevels
             )
             .WithHeader(KeyRequest.ContextHeader, EventualDocs.ContextText)
@@ -265,7 +265,7 @@ internal static class KeyRoutes
                 "linearizable (default): see every acknowledged write. session: "
                     + "see everything that the session token includes. bounded;max-staleness-ms=n, 0 to 86400000: "
                     + "see a state that is at most this old. If the nearest replica cannot guarantee that, "
-                    + "the leader answers; with ;fallback=none the answer is 503. eventual: see any committed state. "
+                    + "the leader responds; with ;fallback=none the status is 503. eventual: see any committed state. "
                     + EventualDocs.ReadLevels
             )
             .WithCommonParameters();
@@ -274,11 +274,11 @@ internal static class KeyRoutes
         builder
             .WithHeader(
                 KeyRequest.TimeoutHeader,
-                "Time limit of the operation, like 500ms or 2s: 10s by default, at most 60s."
+                "Timeout of the operation, like 500ms or 2s: 10s by default, at most 60s."
             )
             .WithHeader(
                 KeyRequest.SessionHeader,
-                "The session token from the last answer. "
+                "The session token from the last response. "
                     + "With consistency session, a read sees everything that the session has read or written."
             );
 
@@ -305,7 +305,7 @@ internal static class KeyRoutes
             )
             .WithResponseHeader(
                 KeyHeaders.StalenessMs,
-                "Highest possible age of the answer; 0 from the leader, absent if a follower does not know it."
+                "Highest possible age of the response; 0 from the leader, absent if a follower does not know it."
             )
             .WithResponseHeader(
                 KeyHeaders.ServedBy,

@@ -206,7 +206,7 @@ internal sealed class KeysApi(
     )
     {
         if (servedBy is null)
-            return (null, "The answer does not name the range.");
+            return (null, "The response does not name the range.");
         try
         {
             return (await cluster.GetRangeAsync(servedBy.Range, deadline), null);
@@ -217,7 +217,7 @@ internal sealed class KeysApi(
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return (null, "The replicas did not answer in time.");
+            return (null, "The replicas did not respond in time.");
         }
     }
 

@@ -10,7 +10,7 @@ internal abstract record KeyOperand
     [Required]
     public string? Keyspace { get; set; }
 
-    [Description("The key as text.")]
+    [Description("The key as a string.")]
     public string? Key { get; set; }
 
     [Description("The key as base64url, for arbitrary bytes. Replaces key.")]
@@ -20,7 +20,7 @@ internal abstract record KeyOperand
 /// <summary>A value to store: exactly one of value, json and value64.</summary>
 internal abstract record PutOperand : KeyOperand
 {
-    [Description("The value as text, stored as UTF-8. Give exactly one of value, json and value64.")]
+    [Description("The value as a string, stored as UTF-8. Give exactly one of value, json and value64.")]
     public string? Value { get; set; }
 
     [Description("The value as any JSON, stored with the same bytes as here.")]

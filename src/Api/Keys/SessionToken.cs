@@ -55,5 +55,5 @@ internal static class SessionToken
     }
 
     private static Interfaces.Errors.GrainDbException Malformed() =>
-        BadInput.Request("GrainDb-Session is invalid; use the token from an earlier answer, or leave it out.");
+        BadInput.Request("GrainDb-Session is invalid; use the token from an earlier response, or leave it out.");
 }

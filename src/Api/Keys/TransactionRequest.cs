@@ -55,7 +55,7 @@ internal readonly record struct TransactionRequest(
             : throw BadInput.Of(
                 ErrorCode.TransactionNotFound,
                 $"There is no transaction '{QueryParameters.Shorten(text ?? "")}'; "
-                    + "an id has 32 hex digits, as in the answer of POST /v1/txn."
+                    + "an id has 32 hex digits, as in the response of POST /v1/txn."
             );
 
     public static void RefuseConsistency(IHeaderDictionary headers)

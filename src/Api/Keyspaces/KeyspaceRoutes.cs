@@ -24,7 +24,7 @@ internal static class KeyspaceRoutes
         var group = routes
             .MapGroup("/v1/keyspaces")
             .WithTags("Keyspaces")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.");
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.");
         group
             .MapGet("", (Delegate)api.ListAsync)
             .WithName("listKeyspaces")
@@ -123,7 +123,7 @@ internal static class KeyspaceRoutes
             .WithDescription(
                 "Tells what a PATCH with this body would move, and what a write would cost afterwards. Changes nothing."
             )
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithPath("name", "Its name.")
             .WithJsonBody(typeof(KeyspaceBody), required: true)
             .WithAnswer(StatusCodes.Status200OK, "The plan.", typeof(KeyspacePlan))

@@ -45,7 +45,7 @@ internal sealed record KeyspaceView(
     [ClosedSet(typeof(KeyspaceBackups))]
     public string? Backups { get; init; }
 
-    [Description("Only in the answer to a change of regions: the id of the operation that moves the data.")]
+    [Description("Only in the response to a change of regions: the id of the operation that moves the data.")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Operation { get; init; }
 

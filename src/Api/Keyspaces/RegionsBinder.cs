@@ -27,7 +27,7 @@ internal static class RegionsBinder
         }
         catch (InvalidOperationException)
         {
-            throw BadInput.Request("regions has text that is not valid Unicode.");
+            throw BadInput.Request("regions has a string that is not valid Unicode.");
         }
     }
 

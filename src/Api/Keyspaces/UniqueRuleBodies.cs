@@ -12,13 +12,13 @@ namespace GrainDb.Api.Keyspaces;
 /// <summary>The keys that a unique rule binds. Its fields stay in the programs that declare it.</summary>
 internal sealed record UniqueRuleBody
 {
-    [Description("It binds the keys that begin with this text.")]
+    [Description("It binds the keys that begin with this string.")]
     public string? Prefix { get; init; }
 
     [Description("The prefix as base64url.")]
     public string? Prefix64 { get; init; }
 
-    [Description("Only keys that end with this text.")]
+    [Description("Only keys that end with this string.")]
     public string? Suffix { get; init; }
 
     [Description(
@@ -34,7 +34,7 @@ internal sealed record UniqueRuleBody
 /// <summary>The end of a verification.</summary>
 internal sealed record UniqueTicketBody
 {
-    [Description("From the answer with which the verification began."), Required]
+    [Description("From the response with which the verification began."), Required]
     public string? Ticket { get; init; }
 }
 

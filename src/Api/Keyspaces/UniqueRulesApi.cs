@@ -24,7 +24,7 @@ internal sealed class UniqueRulesApi(IUniqueRules rules)
             .MapGroup("/v1/keyspaces/{name}")
             .WithTags("Keyspaces")
             .WithPath("name", "Name of the keyspace.")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithErrors(ErrorCode.KeyspaceNotFound, ErrorCode.UnsupportedForFamily, ErrorCode.Unavailable);
         all.MapGet("/unique-rules", ListAsync)
             .WithName("listUniqueRules")
@@ -36,7 +36,7 @@ internal sealed class UniqueRulesApi(IUniqueRules rules)
         one.MapGet("", GetAsync)
             .WithName("getUniqueRule")
             .WithSummary("Get the state of a unique rule")
-            .WithDescription("It also answers for a rule that is not registered.")
+            .WithDescription("It also works for a rule that is not registered.")
             .WithAnswer(StatusCodes.Status200OK, "The rule.", typeof(UniqueRuleView));
         one.MapPut("", RegisterAsync)
             .Needs(Permission.ScopedWriter)
@@ -168,7 +168,7 @@ internal sealed class UniqueRulesApi(IUniqueRules rules)
         if (rule is not null)
             UniqueNames.Check(rule);
         if (!RoutePermissions.IsRead(context.Request.Method))
-            IdempotencyKey.Refuse(context.Request.Headers, "you can repeat the request without it.");
+            IdempotencyKey.Refuse(context.Request.Headers, "you can retry the request without it.");
         return Deadline.Start(context);
     }
 

@@ -14,7 +14,7 @@ internal sealed record LeaseBody
     [Description("With key or key64: the lease gets the home of this key, and survives all that the key survives.")]
     public string? Keyspace { get; init; }
 
-    [Description("The key as text. It need not exist, and is not written.")]
+    [Description("The key as a string. It need not exist, and is not written.")]
     public string? Key { get; init; }
 
     [Description("The key as base64url.")]
@@ -55,7 +55,7 @@ internal sealed record ListedLeaseView(
 internal sealed record LeaseList(
     IReadOnlyList<ListedLeaseView> Leases,
     [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor,
-    [property: Description("Keyspaces of leases that did not answer. Their leases are missing.")]
+    [property: Description("Keyspaces of leases that did not respond. Their leases are missing.")]
         IReadOnlyList<string> Unavailable,
     [property: Description("Keyspaces that may still have keys whose lease a restore, failover or recovery has lost.")]
         IReadOnlyList<string> Sweeping

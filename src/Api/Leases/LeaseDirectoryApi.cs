@@ -22,7 +22,7 @@ internal sealed class LeaseDirectoryApi(ILeaseDirectory leases)
         var group = routes
             .MapGroup("/v1/admin")
             .WithTags("Leases")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithErrors(ErrorCode.Unavailable);
         group
             .MapGet("/leases", (Delegate)ListAsync)
@@ -85,7 +85,7 @@ internal sealed class LeaseDirectoryApi(ILeaseDirectory leases)
     private async Task EndAsync(string digest, HttpContext context)
     {
         QueryParameters.Read(context);
-        IdempotencyKey.Refuse(context.Request.Headers, "you can repeat the request without it.");
+        IdempotencyKey.Refuse(context.Request.Headers, "you can retry the request without it.");
         if (await leases.EndAsync(Check(digest), TimeoutOf(context), context.RequestAborted) is { } failure)
             throw new GrainDbException(failure);
         context.Response.StatusCode = StatusCodes.Status204NoContent;

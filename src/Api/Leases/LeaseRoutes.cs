@@ -42,10 +42,10 @@ internal static class LeaseRoutes
             .Needs(Permission.LeaseHolder)
             .WithName("renewLease")
             .WithSummary("Renew a lease")
-            .WithDescription("Renew at a third of the ttl. After any error but lease_ended, repeat the request.")
+            .WithDescription("Renew at a third of the ttl. After any error but lease_ended, retry the request.")
             .WithPath(LeasesApi.IdParameter, IdText)
-            .WithQuery(LeasesApi.KeyspaceParameter, "With a key and a version: the answer tells if this lock is held.")
-            .WithQuery(LeasesApi.KeyParameter, "The key of the lock, as text.")
+            .WithQuery(LeasesApi.KeyspaceParameter, "With a key and a version: returns whether this lock is held.")
+            .WithQuery(LeasesApi.KeyParameter, "The key of the lock, as a string.")
             .WithQuery(KeyRequest.Key64Parameter, "The key of the lock, as base64url.")
             .WithQuery(LeasesApi.VersionParameter, "The version that the put of the lock returned.")
             .WithAnswer(
@@ -83,5 +83,5 @@ internal static class LeaseRoutes
             .MapMethods(path, [method], handle)
             .WithMetadata(handle.Method)
             .WithTags("Leases")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.");
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.");
 }

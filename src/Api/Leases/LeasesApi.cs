@@ -123,7 +123,7 @@ internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
 
     private static (string Id, TimeSpan Timeout) ReadId(HttpContext context)
     {
-        IdempotencyKey.Refuse(context.Request.Headers, "you can repeat the request without it.");
+        IdempotencyKey.Refuse(context.Request.Headers, "you can retry the request without it.");
         var id = (string?)context.Request.RouteValues[IdParameter] ?? "";
         return (id, KeyRequest.ReadTimeout(context.Request.Headers));
     }

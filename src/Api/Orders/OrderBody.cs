@@ -11,7 +11,7 @@ internal sealed record OrderBody
 {
     [Description(
         "Its id, 1 to 128 of A-Z a-z 0-9 . _ -; random by default. us:NAME is at home in region us. "
-            + "A repetition with the same id and content places no second order."
+            + "A retry with the same id and content places no second order."
     )]
     public string? Id { get; init; }
 

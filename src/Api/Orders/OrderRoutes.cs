@@ -155,5 +155,5 @@ internal static class OrderRoutes
     ) => routes.MapMethods(path, [method], handle).WithMetadata(handle.Method);
 
     private static IEndpointConventionBuilder Described(this IEndpointConventionBuilder route) =>
-        route.WithTags("Orders").WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.");
+        route.WithTags("Orders").WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.");
 }

@@ -18,7 +18,7 @@ namespace GrainDb.Api.Queries;
 internal sealed class IndexesApi(IIndexes indexes)
 {
     private const string NameText = "Name of the index, with the rules of a keyspace's name.";
-    private const string Repeatable = "you can repeat the request without it.";
+    private const string Repeatable = "you can retry the request without it.";
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -26,7 +26,7 @@ internal sealed class IndexesApi(IIndexes indexes)
             .MapGroup("/v1/keyspaces/{name}")
             .WithTags("Queries")
             .WithPath("name", "Name of the keyspace.")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithErrors(ErrorCode.KeyspaceNotFound, ErrorCode.UnsupportedForFamily, ErrorCode.Unavailable);
         group
             .MapGet("/indexes", ListAsync)
@@ -48,7 +48,7 @@ internal sealed class IndexesApi(IIndexes indexes)
             .WithName("createIndex")
             .WithSummary("Create an index")
             .WithDescription(
-                "It is built in the background. It changes the speed of queries, never their answers. "
+                "It is built in the background. It changes the speed of queries, never their results. "
                     + "Every API key that sees an index can repeat its definition."
             )
             .WithPath("index", NameText)

@@ -9,13 +9,13 @@ namespace GrainDb.Api.Queries;
 /// <summary>The body of <c>POST /v1/query/{keyspace}</c>.</summary>
 internal sealed record QueryBody
 {
-    [Description("Only keys that begin with this text.")]
+    [Description("Only keys that begin with this string.")]
     public string? Prefix { get; init; }
 
     [Description("The prefix as base64url.")]
     public string? Prefix64 { get; init; }
 
-    [Description("Only keys that end with this text.")]
+    [Description("Only keys that end with this string.")]
     public string? Suffix { get; init; }
 
     [Description("At most 256 conditions in 24 levels."), Shapes(typeof(QueryCondition))]
@@ -28,10 +28,10 @@ internal sealed record QueryBody
     [Shapes(typeof(QueryOrder), typeof(QueryOrder[]))]
     public JsonElement? OrderBy { get; init; }
 
-    [Description("Answer groups in place of items: one for each value of this field."), Shapes(typeof(QueryField))]
+    [Description("Return groups in place of items: one for each value of this field."), Shapes(typeof(QueryField))]
     public JsonElement? GroupBy { get; init; }
 
-    [Description("Answer the sum of this field in place of items, or that of each group."), Shapes(typeof(QueryField))]
+    [Description("Return the sum of this field in place of items, or that of each group."), Shapes(typeof(QueryField))]
     public JsonElement? Sum { get; init; }
 
     [Description("Most rows of a page, 1 to 10000; 100 by default.")]
@@ -40,7 +40,7 @@ internal sealed record QueryBody
     [Description("Leave the values out.")]
     public bool? KeysOnly { get; init; }
 
-    [Description("Answer count in place of items.")]
+    [Description("Return count in place of items.")]
     public bool? Count { get; init; }
 
     [Description("The cursor of the previous page. The query must be the same, except for limit and bounds.")]
@@ -59,13 +59,13 @@ internal sealed record QueryBody
 /// <summary>The definition of an index.</summary>
 internal sealed record IndexBody
 {
-    [Description("Only keys that begin with this text.")]
+    [Description("Only keys that begin with this string.")]
     public string? Prefix { get; init; }
 
     [Description("The prefix as base64url.")]
     public string? Prefix64 { get; init; }
 
-    [Description("Only keys that end with this text.")]
+    [Description("Only keys that end with this string.")]
     public string? Suffix { get; init; }
 
     [Description("One to four. A field with [*] must be the only one."), Required, Shapes(typeof(QueryField[]))]

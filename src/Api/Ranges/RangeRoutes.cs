@@ -13,7 +13,7 @@ internal static class RangeRoutes
         var group = routes
             .MapGroup("/v1/ranges")
             .WithTags("Ranges")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithErrors(ErrorCode.Unavailable);
         group
             .MapGet("", (Delegate)api.ListAsync)
@@ -89,7 +89,7 @@ internal static class RangeRoutes
             .WithSummary("Move a range's leadership")
             .WithDescription(
                 "Makes another node lead the range, now and whenever that node is up. "
-                    + "The current leader first answers its open requests."
+                    + "The current leader first responds to its open requests."
             )
             .WithPath("id", "Its number.")
             .WithJsonBody(typeof(TransferLeaderBody), required: true)

@@ -148,7 +148,7 @@ internal sealed record RangeView
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? LacksReadersIn { get; init; }
 
-    [Description("The node that has refused room for its split or a new replica in the last minute. Else absent.")]
+    [Description("The node that has refused space for its split or a new replica in the last minute. Else absent.")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? WaitingFor { get; init; }
 

@@ -13,7 +13,7 @@ internal sealed record RecoveryBody
     [Description("One keyspace to recover. All by default.")]
     public string? Keyspace { get; init; }
 
-    [Description("The plan of a preview. Without it the answer is the preview, and nothing is done.")]
+    [Description("The plan of a preview. Without it the response is the preview, and nothing is done.")]
     public string? Confirm { get; init; }
 }
 
@@ -46,7 +46,7 @@ internal sealed record StrandedRangeView(
 /// <summary>The body of <c>POST /v1/ranges/{id}/give-up</c>.</summary>
 internal sealed record GiveUpBody
 {
-    [Description("The plan of a preview. Without it the answer is the preview, and nothing is done.")]
+    [Description("The plan of a preview. Without it the response is the preview, and nothing is done.")]
     public string? Confirm { get; init; }
 }
 
@@ -56,7 +56,7 @@ internal sealed record GiveUpView(
     [property: Description("False for a preview.")] bool IsGivenUp,
     string Keyspace,
     long Range,
-    [property: Description("None if the nodes can mend all damage that they know of.")]
+    [property: Description("None if the nodes can fix all damage that they know of.")]
         IReadOnlyList<LostIntervalView> Intervals,
     IReadOnlyList<string> Warnings
 );

@@ -24,7 +24,7 @@ internal static class RecoveryRoutes
             )
             .WithHeader(
                 KeyRequest.TimeoutHeader,
-                "Time limit of the request, not of the operation: 60s by default and at most."
+                "Timeout of the request, not of the operation: 60s by default and at most."
             )
             .WithJsonBody(typeof(RecoveryBody), required: true)
             .WithAnswer(StatusCodes.Status200OK, "The preview. Nothing was done.", typeof(RecoveryPreviewView))
@@ -55,7 +55,7 @@ internal static class RecoveryRoutes
                     + "It keeps all others."
             )
             .WithPath("id", "The range's number.")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit of the request: 60s by default and at most.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout of the request: 60s by default and at most.")
             .WithJsonBody(typeof(GiveUpBody), required: false)
             .WithAnswer(StatusCodes.Status200OK, "The preview, or what was given up.", typeof(GiveUpView))
             .WithErrors(ErrorCode.RangeNotFound, ErrorCode.PlanOutdated)

@@ -9,7 +9,7 @@ namespace GrainDb.Api.Regions;
 internal sealed record FailoverBody
 {
     [Description(
-        "planned: both regions answer, and no write is lost. forced: "
+        "planned: both regions respond, and no write is lost. forced: "
             + "the ranges go on from their readers, and the last writes are lost. Required."
     )]
     [Required]
@@ -25,7 +25,7 @@ internal sealed record FailoverBody
 
     [Description(
         "Confirms a forced failover: the timestamp of its preview, 16 hex digits. "
-            + "Without it the answer is the preview, and nothing is done."
+            + "Without it the response is the preview, and nothing is done."
     )]
     public string? AcceptLossAfter { get; init; }
 

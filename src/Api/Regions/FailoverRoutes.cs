@@ -24,7 +24,7 @@ internal static class FailoverRoutes
             .WithPath("name", "The old home.")
             .WithHeader(
                 KeyRequest.TimeoutHeader,
-                "Time limit of the request, not of the operation: 60s by default and at most."
+                "Timeout of the request, not of the operation: 60s by default and at most."
             )
             .WithJsonBody(typeof(FailoverBody), required: true)
             .WithAnswer(

@@ -18,7 +18,7 @@ internal sealed class RegionsApi(IRegions regions)
             .WithTags("Regions")
             .WithName("listRegions")
             .WithSummary("List regions")
-            .WithDescription("As the node that answers sees them. It also answers while its region is cut off.")
+            .WithDescription("As the node that responds sees them. It also responds while its region is cut off.")
             .WithHeader(KeyRequest.TimeoutHeader, "Budget, 10s by default, 60s at most.")
             .WithAnswer(StatusCodes.Status200OK, "The regions, in the order in which they joined.", typeof(RegionList))
             .WithErrors(ErrorCode.Unavailable);

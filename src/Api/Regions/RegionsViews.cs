@@ -20,7 +20,7 @@ internal sealed record RegionStatusView
     [Description("Whether it has only witnesses, which vote for the catalog and hold nothing else.")]
     public required bool IsWitness { get; init; }
 
-    [Description("Whether the node that answers is in it.")]
+    [Description("Whether the node that responds is in it.")]
     public required bool IsOwn { get; init; }
 
     [Description("Whether a failover would be possible if this region were lost.")]
@@ -59,11 +59,11 @@ internal sealed record ReaderLagView
     [Description("Age of upTo; null without it.")]
     public required long? LagMs { get; init; }
 
-    [Description("Committed records that the readers have not applied; null if a leader or a reader does not answer.")]
+    [Description("Committed records that the readers have not applied; null if a leader or a reader does not respond.")]
     public required long? LagRecords { get; init; }
 
     [Description(
-        "The newest snapshot that all these readers can serve; null if one of them has none, or does not answer."
+        "The newest snapshot that all these readers can serve; null if one of them has none, or does not respond."
     )]
     public required string? UpTo { get; init; }
 

@@ -15,7 +15,7 @@ internal static class RingRoutes
         var group = routes
             .MapGroup("/v1")
             .WithTags("Ring")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithErrors(ErrorCode.Unavailable);
         group
             .MapGet("/ring", (Delegate)api.GetRingAsync)

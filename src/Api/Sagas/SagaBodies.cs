@@ -25,7 +25,7 @@ internal sealed record SagaStartBody
     [Required]
     public string? Definition { get; init; }
 
-    [Description("Version of the definition; the newest by default. A repeated start finds the saga on any version.")]
+    [Description("Version of the definition; the newest by default. A retried start finds the saga on any version.")]
     public int? Version { get; init; }
 
     [Description("Any JSON of at most 64 KiB; null by default.")]

@@ -83,7 +83,7 @@ internal sealed record SagaDocument(
     [property: Description("Number of events in its history.")] int Rows
 )
 {
-    [Description("Only in the answer to a signal: its value was ignored, or no step uses its name.")]
+    [Description("Only in the response to a signal: its value was ignored, or no step uses its name.")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
 

@@ -206,7 +206,7 @@ internal static class SagaRoutes
             needsReason: false,
             "cancelSaga",
             "Cancel a saga",
-            "Undoes the effects of all its steps. Only possible before its pivot. You can repeat the request."
+            "Undoes the effects of all its steps. Only possible before its pivot. You can retry the request."
         );
         routes.MapAction(
             operations,
@@ -367,7 +367,7 @@ internal static class SagaRoutes
             .WithTags("Sagas")
             .WithHeader(
                 KeyRequest.TimeoutHeader,
-                "Time limit of the operation, like 500ms or 2s: 10s by default, at most 60s."
+                "Timeout of the operation, like 500ms or 2s: 10s by default, at most 60s."
             );
 
     private static IEndpointConventionBuilder OfSaga(this IEndpointConventionBuilder builder) =>

@@ -21,7 +21,7 @@ internal sealed class SagaServicesApi(IServiceActions actions)
             .MapGroup("/v1/saga-services/{service}")
             .WithTags("Sagas")
             .WithPath("service", "Name of an HTTP service in the nodes' setting SagaServices.")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithErrors(ErrorCode.Unavailable);
         service
             .MapGet("", GetAsync)
@@ -90,7 +90,7 @@ internal sealed class SagaServicesApi(IServiceActions actions)
     private static async Task<ServiceAction> ReadAsync(string action, HttpContext context)
     {
         QueryParameters.Read(context);
-        IdempotencyKey.Refuse(context.Request.Headers, "you can repeat the request without it.");
+        IdempotencyKey.Refuse(context.Request.Headers, "you can retry the request without it.");
         var body = await JsonBody.ReadAsync(context, SagaServiceJson.Default.SagaServiceActionBody, MaxBodyBytes);
         return new(action, body.Compensation, body.Transactional ?? false);
     }

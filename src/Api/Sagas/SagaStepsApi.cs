@@ -44,7 +44,7 @@ internal sealed class SagaStepsApi(IRemoteSteps steps, ApiOptions options)
             .MapMethods($"/v1/saga-steps/{path}", ["POST"], handler)
             .WithMetadata(handler.Method)
             .WithTags("Sagas")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Timeout: 10s by default, at most 60s.")
             .WithErrors(
                 ErrorCode.SagaStateConflict,
                 ErrorCode.Overloaded,
@@ -100,7 +100,7 @@ internal sealed class SagaStepsApi(IRemoteSteps steps, ApiOptions options)
     private static TimeSpan ReadTimeout(HttpContext context)
     {
         QueryParameters.Read(context);
-        IdempotencyKey.Refuse(context.Request.Headers, "you can repeat the request without it.");
+        IdempotencyKey.Refuse(context.Request.Headers, "you can retry the request without it.");
         return KeyRequest.ReadTimeout(context.Request.Headers);
     }
 

@@ -36,7 +36,7 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
 
     private static readonly Failure NotAdmitted = Failure.NotApplied(
         ErrorCode.Overloaded,
-        "This node gets more such requests than the cluster answers. Try again later, and send less at once."
+        "This node gets more such requests than the cluster can handle. Try again later, and send less at once."
     );
 
     private readonly TransitRoom _transit = new(options.TransitBytes / CopiesOfBody, time);

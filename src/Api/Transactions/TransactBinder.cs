@@ -46,12 +46,12 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         if (isRepeatable && writes == 0)
             throw BadInput.Request(
                 $"{Idempotency.IdempotencyKey.Header} needs writes: "
-                    + "a transaction without writes changes nothing, so you can repeat it without a key."
+                    + "a transaction without writes changes nothing, so you can retry it without a key."
             );
         if (isRepeatable && writes > TransactAnswer.MaxWrites)
             throw TooLarge(
                 $"{Writes} has {writes} entries; with {Idempotency.IdempotencyKey.Header} the limit is "
-                    + $"{TransactAnswer.MaxWrites}, so that the answer can be stored."
+                    + $"{TransactAnswer.MaxWrites}, so that the response can be stored."
             );
     }
 

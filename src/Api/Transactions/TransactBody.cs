@@ -46,7 +46,7 @@ internal sealed record TransactCheckBody : KeyOperand
     [Description("true: the key must exist. false: it must not exist.")]
     public bool? Exists { get; set; }
 
-    [Description("The key must have exactly this value, as text.")]
+    [Description("The key must have exactly this value, as a string.")]
     public string? Value { get; set; }
 
     [Description("The key must have exactly this value, as JSON with the same bytes as here.")]
@@ -68,7 +68,7 @@ internal sealed record TransactCheckBody : KeyOperand
 /// <summary>A read: of a key, or of the first keys with a prefix.</summary>
 internal sealed record TransactReadBody : KeyOperand
 {
-    [Description("Read the keys that begin with this text, in the keyspace's order. Replaces key. Empty: all keys.")]
+    [Description("Read the keys that begin with this string, in the keyspace's order. Replaces key. Empty: all keys.")]
     public string? Prefix { get; set; }
 
     [Description("The prefix as base64url.")]

@@ -22,13 +22,13 @@ internal sealed record TransactionBody
     public string? AsOf { get; init; }
 
     [Description(
-        "Time limit of the transaction: 1s to 60s, 30s by default. "
+        "Timeout of the transaction: 1s to 60s, 30s by default. "
             + "The node rolls it back earlier if it gets no request for 15s."
     )]
     public string? Timeout { get; init; }
 
     [Description(
-        "The key of its first get, whose value then comes with the answer. That saves a request, most of all at the "
+        "The key of its first get, whose value then comes with the response. That saves a request, most of all at the "
             + "key's leader. Needs takesRead."
     )]
     public TransactionRead? Read { get; init; }
@@ -69,15 +69,15 @@ internal sealed record TransactionClaim : KeyOperand
 internal sealed record CommitBody
 {
     [Description(
-        "Last puts and deletes of distinct keys, without leases, if the begin has answered takesWrites. "
-            + "One that is refused aborts the transaction. A repeated commit must have the same ones."
+        "Last puts and deletes of distinct keys, without leases, if the begin has returned takesWrites. "
+            + "One that is refused aborts the transaction. A retried commit must have the same ones."
     )]
     public List<TransactWriteBody?>? Writes { get; set; }
 
     [Description(
         "Up to 1000 starts, signals and cancellations of sagas, which take effect in this order, together with the "
             + "writes. One that is refused aborts the transaction. They need the rights of POST /v1/sagas, and "
-            + "takesRead. A repeated commit must have the same ones."
+            + "takesRead. A retried commit must have the same ones."
     )]
     public List<CommitSagaBody?>? Sagas { get; set; }
 

@@ -80,8 +80,8 @@ internal static class TransactionRoutes
             .OfTransaction()
             .WithSummary("Get a transaction")
             .WithDescription(
-                "Returns the status of a transaction, until a minute after its time limit. "
-                    + "Use it after outcome_unknown to find the outcome of a commit. Any node can answer."
+                "Returns the status of a transaction, until a minute after its timeout. "
+                    + "Use it after outcome_unknown to find the outcome of a commit. Any node can respond."
             )
             .WithAnswer(StatusCodes.Status200OK, "The status.", typeof(TransactionState))
             .WithErrors([.. Calls, ErrorCode.TransactionNotFound]);
@@ -95,7 +95,7 @@ internal static class TransactionRoutes
             .WithSummary("Commit a transaction")
             .WithDescription(
                 "Commits all writes and changes of sagas at one timestamp, or none. "
-                    + "A repeated request gets the same answer."
+                    + "A retry gets the same response."
             )
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithJsonBody(typeof(CommitBody), required: false)
@@ -188,7 +188,7 @@ internal static class TransactionRoutes
             .WithDescription(
                 "Scans a keyspace at the transaction's snapshot, with its own writes. "
                     + "With ?key64=, a key as base64url, the request is no scan: "
-                    + "it has the parameters and answers of getTransactionKey."
+                    + "it has the parameters and responses of getTransactionKey."
             )
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithScan()
@@ -238,7 +238,7 @@ internal static class TransactionRoutes
             .WithSummary("Run a whole transaction")
             .WithDescription(
                 "Checks, reads and writes any keys of strong keyspaces as one transaction, in one request. "
-                    + "After a conflict the node runs it again until the time limit."
+                    + "After a conflict the node runs it again until the timeout."
             )
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithExactValues()
@@ -284,7 +284,7 @@ internal static class TransactionRoutes
             .WithTags("Transactions")
             .WithHeader(
                 KeyRequest.TimeoutHeader,
-                "Time limit of the operation, like 500ms or 2s: 10s by default, at most 60s."
+                "Timeout of the operation, like 500ms or 2s: 10s by default, at most 60s."
             );
 
     private static IEndpointConventionBuilder OfTransaction(this IEndpointConventionBuilder builder) =>

@@ -122,7 +122,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
 
     public async ValueTask<Failure?> RollbackAsync(HttpContext context)
     {
-        var request = TransactionRequest.Read(context, refuseIdempotency: "you can repeat a rollback without it.");
+        var request = TransactionRequest.Read(context, refuseIdempotency: "you can retry a rollback without it.");
         await RequireNoBodyAsync(context);
         var failure = await transactions.RollbackAsync(
             request.Transaction,
@@ -138,7 +138,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
 
     public async ValueTask<Failure?> KeepAliveAsync(HttpContext context)
     {
-        var request = TransactionRequest.Read(context, refuseIdempotency: "you can repeat this request without it.");
+        var request = TransactionRequest.Read(context, refuseIdempotency: "you can retry this request without it.");
         await RequireNoBodyAsync(context);
         var alive = await transactions.KeepAliveAsync(request.Transaction, request.Timeout, context.RequestAborted);
         if (alive.Failure is not null)

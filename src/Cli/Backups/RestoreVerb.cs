@@ -33,7 +33,7 @@ internal sealed class RestoreVerb : Verb
             "restore",
             """
             Restore a backup into a new cluster, or one of its keyspaces under a free name.
-            Before programs use the restored data, stop those that hold locks or still repeat a request.
+            Before programs use the restored data, stop those that hold locks or still retry a request.
             Example: graindb restore monday --keyspace orders --as orders-before --at 2026-03-02T09:30:00Z
             """
         )

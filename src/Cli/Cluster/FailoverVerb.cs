@@ -33,7 +33,7 @@ internal sealed class FailoverVerb : Verb
             "failover",
             """
             Give the keyspaces of a region another home.
-            Without --force both regions must answer, and nothing is lost.
+            Without --force both regions must respond, and nothing is lost.
             Example: graindb failover eu --to us
             """
         )

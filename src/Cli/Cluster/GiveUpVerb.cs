@@ -37,7 +37,7 @@ internal sealed class GiveUpVerb : Verb
         if (context.Output.IsJson)
             context.Output.Json(answer);
         else if (answer.Items("intervals").Count == 0)
-            context.Output.Line("Nothing to give up. The nodes mend all damage that they know of in this range.");
+            context.Output.Line("Nothing to give up. The nodes fix all damage that they know of in this range.");
         else
             Print(context.Output, answer, isDone: confirm is not null);
         return ExitCode.Success;

@@ -43,7 +43,7 @@ internal sealed partial class ColumnType
             ([_, ..] column, "json") => new(column, $"one JSON value of at most {Values.MaxJsonDepth} levels", cell =>
                 Values.IsJson(new Blob(Encoding.UTF8.GetBytes(cell), Connection.JsonType)) ? cell : null
             ),
-            ([_, ..] column, "string") => new(column, "any text", _ => null) { IsString = true },
+            ([_, ..] column, "string") => new(column, "any string", _ => null) { IsString = true },
             _ => throw new VerbException(
                 $"--column-type is '{option}'; it must be COLUMN=number, COLUMN=boolean, COLUMN=json or COLUMN=string."
             ),
@@ -80,7 +80,7 @@ internal sealed partial class ColumnType
             ? _convert(text)
                 ?? throw new VerbException(
                     $"The column '{_column}' holds '{Shown.Cut(cell, 40)}'; it must be {_rule}. "
-                        + "If that text means null, name it with --null."
+                        + "If that string means null, name it with --null."
                 )
             : "null";
 }

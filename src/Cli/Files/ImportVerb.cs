@@ -55,7 +55,7 @@ internal sealed class ImportVerb : KeyspaceVerb
     private readonly Option<string[]> _nulls = new("--null")
     {
         HelpName = "TEXT",
-        Description = "For your own CSV table: store cells with this text, like NA or NULL, as null. Repeatable.",
+        Description = "For your own CSV table: store cells with this string, like NA or NULL, as null. Repeatable.",
     };
     private readonly Option<int?> _headerLine = OptionTypes.Count(
         "--header-line",

@@ -48,7 +48,7 @@ internal sealed class ListLeasesVerb()
         return unavailable.Count == 0
             ? ExitCode.Success
             : throw new VerbException(
-                $"The leases in {string.Join(", ", unavailable)} are missing, because their range does not answer.",
+                $"The leases in {string.Join(", ", unavailable)} are missing, because their range does not respond.",
                 ExitCode.Failed
             );
     }

@@ -33,7 +33,7 @@ internal sealed class CommonOptions
     );
     private readonly Option<TimeSpan?> _timeout = OptionTypes.Duration(
         "--timeout",
-        "Time limit of each request with its retries, at most 60s. Default: 10s; for import and export 60s."
+        "Timeout of each request with its retries, at most 60s. Default: 10s; for import and export 60s."
     );
     private readonly Option<bool> _json = OptionTypes.Flag("--json", "Print JSON for scripts, one document a line.");
 

@@ -82,7 +82,7 @@ internal abstract class Verb(string name, string description) : Command(name, de
             IOException or UnauthorizedAccessException => (ExitCode.WrongInput, exception.Message),
             JsonException => (
                 ExitCode.OutcomeUnknown,
-                $"The answer is not that of a GrainDb server; check --endpoint. {exception.Message}"
+                $"The response is not that of a GrainDb server; check --endpoint. {exception.Message}"
             ),
             _ => (ExitCode.OutcomeUnknown, $"failed: {exception}"),
         };

@@ -14,7 +14,7 @@ internal sealed class SagaActionVerb : SagaVerb
     private readonly Option<string> _output = OptionTypes.Text(
         "--output",
         "VALUE",
-        "What later steps get as the step's output: JSON, or else a text."
+        "What later steps get as the step's output: JSON, or else a string."
     );
 
     private SagaActionVerb(string name, string summary, string example, bool needsReason, bool isOfStep = false)

@@ -10,7 +10,7 @@ internal sealed class SignalSagaVerb : SagaVerb
     private readonly Argument<string> _name = new("NAME") { Description = "The signal's name." };
     private readonly Argument<string?> _value = new("VALUE")
     {
-        Description = "A value for later steps: JSON, or else a text. Default: none.",
+        Description = "A value for later steps: JSON, or else a string. Default: none.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 

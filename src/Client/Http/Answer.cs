@@ -49,7 +49,7 @@ internal sealed class Answer
 
     /// <summary>The request ran in a bundle, which has no room for its answer.</summary>
     public static Answer LeftOut { get; } =
-        new(Failure.Unanswered("The answer was too long for a bundle.") with { IsOfEndpoint = false });
+        new(Failure.Unanswered("The response was too long for a bundle.") with { IsOfEndpoint = false });
 
     public HttpStatusCode Status { get; }
 

@@ -61,7 +61,7 @@ internal sealed class Bundle
                 onRefused();
             var answer = failure is { IsOfEndpoint: false, Outcome: Outcome.NotApplied }
                 ? null
-                : new Answer(failure ?? Failure.Unanswered($"The answer of {uri} is no bundle."));
+                : new Answer(failure ?? Failure.Unanswered($"The response of {uri} is no bundle."));
             _waiters.ForEach(waiter => waiter.End(answer));
         }
         catch (Exception exception)

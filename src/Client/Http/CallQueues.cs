@@ -29,7 +29,7 @@ internal sealed class CallQueues(TimeProvider time)
         new(
             Failure.Overloaded,
             Outcome.NotApplied,
-            "The program makes more calls than the database answers, so the client has not sent this one."
+            "The program makes more calls than the database can handle, so the client has not sent this one."
         )
         {
             IsTemporary = true,

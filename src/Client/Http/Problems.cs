@@ -36,7 +36,7 @@ internal static class Problems
         return new(
             $"http_{(int)status}",
             outcome,
-            $"The answer had status {(int)status} and did not come from a GrainDb server."
+            $"The response had status {(int)status} and did not come from a GrainDb server."
         )
         {
             IsTemporary = isOfEndpoint,

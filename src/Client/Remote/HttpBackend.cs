@@ -58,7 +58,7 @@ internal sealed class HttpBackend(Transport transport) : IBackend
             var (address, answer) = await asked;
             if (answer.Failure is not { } failure)
                 return (true, $"{address} is ready.");
-            problems.Add(answer.Status == default ? failure.Detail : $"{address} answered {(int)answer.Status}.");
+            problems.Add(answer.Status == default ? failure.Detail : $"{address} returned {(int)answer.Status}.");
         }
 
         return (false, $"No endpoint is ready. {string.Join(' ', problems)}");

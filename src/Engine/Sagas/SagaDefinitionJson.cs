@@ -90,7 +90,7 @@ internal static class SagaDefinitionJson
         }
         catch (InvalidOperationException)
         {
-            problems = ["a text contains half of a surrogate pair, which is not valid Unicode"];
+            problems = ["a string contains half of a surrogate pair, which is not valid Unicode"];
             return null;
         }
     }

@@ -52,7 +52,7 @@ internal static class SagaJson
         }
         catch (InvalidOperationException)
         {
-            return "a text contains half of a surrogate pair, which is not valid Unicode";
+            return "a string contains half of a surrogate pair, which is not valid Unicode";
         }
     }
 

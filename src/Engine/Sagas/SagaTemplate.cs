@@ -83,7 +83,7 @@ internal static class SagaTemplate
         Texts(template)
             .Select(text =>
                 text.StartsWith("$[", StringComparison.Ordinal)
-                    ? $"'{text}' is not supported; begin a path with $. and a text with $$"
+                    ? $"'{text}' is not supported; begin a path with $. and a string with $$"
                     : SagaPath.Of(text, isStrict)?.FindUnsupported()
             )
             .OfType<string>();

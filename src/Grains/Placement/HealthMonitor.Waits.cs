@@ -76,5 +76,5 @@ internal sealed partial class HealthMonitor
     public async Task<T> UnlessSilentAsync<T>(string name, Task<T> call) =>
         await EndsBeforeSilenceAsync(name, call)
             ? await call
-            : throw new TimeoutException($"node {name} does not answer");
+            : throw new TimeoutException($"node {name} does not respond");
 }

@@ -18,5 +18,5 @@ public sealed class PlacementUnavailableException(string message) : Exception(me
     internal static PlacementUnavailableException Elsewhere(string message) => new(message) { IsElsewhere = true };
 
     internal static PlacementUnavailableException OfRegion(string region) =>
-        new($"no node of region {region} answers") { IsRegionUnreachable = true };
+        new($"no node of region {region} responds") { IsRegionUnreachable = true };
 }

@@ -316,7 +316,7 @@ internal sealed class SagaActivation(
             return SagaAnswer.Failed(
                 isCertain
                     ? _unusable
-                        ?? Failure.NotApplied(ErrorCode.Unavailable, $"the log of saga {Id} did not answer in time")
+                        ?? Failure.NotApplied(ErrorCode.Unavailable, $"the log of saga {Id} did not respond in time")
                     : Failure.Unknown(
                         ErrorCode.OutcomeUnknown,
                         $"the request may have taken effect, or may still do so; see the history of saga {Id}"
@@ -354,7 +354,7 @@ internal sealed class SagaActivation(
                 return Failure.Unknown(
                     ErrorCode.OutcomeUnknown,
                     $"step '{step.Step.Name}' may be settled at service '{step.Step.Service}' but not in the saga: "
-                        + $"{why}; repeat the request"
+                        + $"{why}; retry the request"
                 );
         }
 

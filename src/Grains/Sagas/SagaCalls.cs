@@ -124,7 +124,7 @@ internal sealed class SagaCalls(
         }
         catch (Exception exception) when (exception is OperationCanceledException or TimeoutException)
         {
-            return "the service did not answer in time";
+            return "the service did not respond in time";
         }
         catch (Exception exception)
         {
@@ -199,7 +199,7 @@ internal sealed class SagaCalls(
             return new SagaCallResult(
                 SagaCallStatus.Unknown,
                 default,
-                $"the service did not answer within {call.Timeout.TotalSeconds} s"
+                $"the service did not respond within {call.Timeout.TotalSeconds} s"
             );
         }
         catch (Exception exception) when (exception is not OperationCanceledException)

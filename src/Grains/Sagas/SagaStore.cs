@@ -330,7 +330,7 @@ internal sealed class SagaStore(
         }
 
         await Task.Delay(wait < LostNodePause ? wait : LostNodePause, time, cancellationToken);
-        return SagaAnswer.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the saga's node did not answer"));
+        return SagaAnswer.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the saga's node did not respond"));
     }
 
     /// <summary>
@@ -402,7 +402,7 @@ internal sealed class SagaStore(
             return SagaAnswer.Failed(
                 Failure.Unknown(
                     ErrorCode.OutcomeUnknown,
-                    $"the node of saga {id} did not answer in time; its history shows the outcome"
+                    $"the node of saga {id} did not respond in time; its history shows the outcome"
                 )
             );
         }

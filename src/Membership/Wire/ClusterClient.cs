@@ -163,7 +163,7 @@ internal sealed class ClusterClient : IDisposable
         if (!asking.IsCompletedSuccessfully)
             return (
                 null,
-                asking.Exception?.WithCauses() ?? "no answer in time",
+                asking.Exception?.WithCauses() ?? "no response in time",
                 asking.Exception?.InnerException
                     is JsonException
                         or HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
@@ -194,7 +194,7 @@ internal sealed class ClusterClient : IDisposable
             ),
             HttpStatusCode.ServiceUnavailable => (default, "it knows no leader of the membership group"),
             HttpStatusCode.Gone => (default, ShutOut),
-            var status => (default, $"it answers with status {(int)status}"),
+            var status => (default, $"it responds with status {(int)status}"),
         };
     }
 
@@ -223,6 +223,6 @@ internal sealed class ClusterClient : IDisposable
                 return Encoding.ASCII.GetString(head, 0, Array.IndexOf(head, (byte)'\r'));
         }
 
-        throw new IOException($"the head of the answer has more than {MaxHeadBytes} bytes");
+        throw new IOException($"the head of the response has more than {MaxHeadBytes} bytes");
     }
 }

@@ -113,7 +113,7 @@ internal static class NodeConnections
             var found = NodeCertificate.NodeOf((X509Certificate2)stream.RemoteCertificate!);
             return nodes.Any(node => node.Node == found)
                 ? stream
-                : throw new IOException($"node {found} answers at {nodes[0].Address}, not node {nodes[0].Node}");
+                : throw new IOException($"node {found} responds at {nodes[0].Address}, not node {nodes[0].Node}");
         }
         catch
         {

@@ -202,7 +202,7 @@ internal sealed partial class GrainDbGrainStorage(
             var stored = (await states.Table.GetAsync(write.Key, cancellationToken))?.Value;
             var accepted = StateFormat.IsState(stored) ? Subscriptions.Count(states.Decode<T>(stored.Value)!) : 0;
             if (Subscriptions.Count(state!) > accepted)
-                throw exception.About($"The stream has {accepted} subscribers, and no room for another");
+                throw exception.About($"The stream has {accepted} subscribers, and no space for another");
             var smaller = write with { Value = states.EncodeSmallest(state) };
             return await CommitAsync<T>(stateName, grain, [smaller], cancellationToken);
         }

@@ -152,7 +152,7 @@ internal sealed class NodeCatalog(NodeAccess node) : ICatalogBackend
                 }
                 catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
                 {
-                    throw new NodeException(new(ErrorCode.Unavailable, ifLate, "the catalog did not answer in time"));
+                    throw new NodeException(new(ErrorCode.Unavailable, ifLate, "the catalog did not respond in time"));
                 }
             },
             cancellationToken

@@ -57,7 +57,7 @@ internal static class RepeatedTransaction
             return result.Failure;
         if (isInDoubt && result is { Committed: false, IsFinal: false })
             return Failure.Undecidable(
-                "A check does not hold now, but an earlier attempt had no answer, and may still commit."
+                "A check does not hold now, but an earlier attempt had no response, and may still commit."
             );
         return TransactApi.IsComplete(request, result) ? null : TransactApi.Incomplete(result);
     }

@@ -107,7 +107,7 @@ internal abstract class BucketCalls<TClient>(BucketAddress address, Func<TClient
         ?? RefusalOf(exception)?.Explanation
         ?? exception switch
         {
-            OperationCanceledException or TimeoutException => $"no answer within {timeout.TotalSeconds} s",
+            OperationCanceledException or TimeoutException => $"no response within {timeout.TotalSeconds} s",
             HttpRequestException { InnerException: AuthenticationException tls } =>
                 $"TLS failed; for a private authority, set SSL_CERT_FILE: {tls.Message}",
             HttpRequestException or IOException => $"the connection failed: {exception.GetBaseException().Message}",

@@ -38,7 +38,7 @@ internal sealed record StoreRefusal(HttpStatusCode Status, string? Code, string?
         Meaning
         ?? (
             Code is { Length: > 0 and <= 64 } && Code.All(char.IsAsciiLetter)
-                ? $"the store answers {(int)Status} {Code}"
-                : $"the store answers {(int)Status}"
+                ? $"the store returns {(int)Status} {Code}"
+                : $"the store returns {(int)Status}"
         );
 }

@@ -85,7 +85,7 @@ internal sealed partial class RejoinGate(
                 !givenUp.IsCancellationRequested
                 && time.GetElapsedTime(began) > OverlappingAttempts.AttemptTimeout - OverlappingAttempts.Pace
             )
-                Tell(awaited, "no answer");
+                Tell(awaited, "no response");
             return false;
         }
     }

@@ -31,8 +31,8 @@ internal static class Usage
                 --config FILE         JSON file with a GrainDb section; wins over ./appsettings.json,
                                       not over environment and command line
 
-            Client of a running database (graindb VERB --help has the options):
-              graindb VERB [--endpoint URL] [--json] [options]
+            Client of a running database (graindb COMMAND --help has the options):
+              graindb COMMAND [--endpoint URL] [--json] [options]
             {Verbs.Summary}
 
             Offline tools:
@@ -49,8 +49,8 @@ internal static class Usage
             You can also give each setting in the GrainDb section of a configuration file, or in the environment
             (GrainDb__SiloPort=11111).
             Exit codes: 0 stopped by an operator, 1 failed while running or wal verify found problems, 2 did not start.
-            Exit codes of verbs: 0 done, 1 the answer is no, 2 wrong command line or file, 3 refused or unreachable,
-              4 outcome unknown.
+            Exit codes of the client: 0 done, 1 the result is no, 2 wrong command line or file,
+              3 refused or unreachable, 4 outcome unknown.
             """;
 
     public static string Version

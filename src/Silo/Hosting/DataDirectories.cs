@@ -54,7 +54,7 @@ internal static class DataDirectories
         await ((Task)checking).WaitAsync(BackupsTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var problem = checking.IsCompleted
             ? await checking
-            : $"it did not answer within {BackupsTimeout.TotalSeconds} s";
+            : $"it did not respond within {BackupsTimeout.TotalSeconds} s";
         return problem is null ? null : $"{Settings.Backups.Option} {directory}: backups will fail: {problem}";
     }
 

@@ -83,7 +83,7 @@ internal sealed class SubscriberDelivery(Subscriber subscriber, StreamBacklog ba
                 To.Grain,
                 To.Id,
                 others,
-                _failure?.Reason ?? (_awaitsAnswer ? "no answer" : "none, because the silo waits for the database")
+                _failure?.Reason ?? (_awaitsAnswer ? "no response" : "none, because the silo waits for the database")
             );
     }
 

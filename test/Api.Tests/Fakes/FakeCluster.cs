@@ -257,7 +257,7 @@ internal sealed class FakeCluster : IClusterView
                     ReplicaState.Unreachable,
                     default,
                     0,
-                    "the node does not answer"
+                    "the node does not respond"
                 ),
             ],
         };

@@ -297,7 +297,7 @@ public sealed class ConsistencyRoutesTests : IAsyncLifetime
                 "member","lsn":42,"applied":41,"lag":0,"detail":null},
                 """
                 + """{"node":"node3","id":null,"role":"follower","state":"unreachable","lsn":0,"applied":0"""
-                + ""","lag":0,"detail":"the node does not answer"}],"replicasDetail":null}""",
+                + ""","lag":0,"detail":"the node does not respond"}],"replicasDetail":null}""",
             explained.GetRawText()
         );
     }
@@ -328,7 +328,7 @@ public sealed class ConsistencyRoutesTests : IAsyncLifetime
             request.Headers.Add("GrainDb-Timeout", "50ms")
         );
         Assert.Equal(
-            "The replicas did not answer in time.",
+            "The replicas did not respond in time.",
             (await ApiServer.ReadJsonAsync(late)).GetProperty("replicasDetail").GetString()
         );
     }

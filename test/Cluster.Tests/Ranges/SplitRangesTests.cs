@@ -177,7 +177,7 @@ public sealed class SplitRangesTests : IAsyncLifetime
 
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refused.Failure.Code, refused.Failure.Outcome));
         Assert.Contains(
-            $"{_cluster.Nodes[follower].Name} does not answer",
+            $"{_cluster.Nodes[follower].Name} does not respond",
             refused.Failure.Detail,
             StringComparison.Ordinal
         );

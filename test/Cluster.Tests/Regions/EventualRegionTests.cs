@@ -141,7 +141,7 @@ public sealed class EventualRegionTests
             node.Services.GetRequiredService<NodeOptions>().DeadNodeTimeout = TimeSpan.FromSeconds(5);
         await cluster.UntilAsync(() => Task.FromResult(meta.Current!.Lost.IsSupersetOf(["us1", "us2", "us3"])));
         Assert.StartsWith(
-            "Region us does not answer.",
+            "Region us does not respond.",
             Assert.Single(await WarningsAsync("eu", "ap")),
             StringComparison.Ordinal
         );

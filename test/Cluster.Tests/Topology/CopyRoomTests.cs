@@ -82,7 +82,7 @@ public sealed class CopyRoomTests : IDisposable
                 is { State: OperationState.Done }
                     or { WaitingFor: not null }
         );
-        Assert.StartsWith($"node Silo_{spare} has no room", seen!.WaitingFor, StringComparison.Ordinal);
+        Assert.StartsWith($"node Silo_{spare} has no free space", seen!.WaitingFor, StringComparison.Ordinal);
         Assert.Null(cluster.Service<NodeStorage>(spare).FindReplica(range.Id));
         cluster.SetFreeBytes(spare, bytes: null);
         await cluster.UntilAsync(async () =>
@@ -114,7 +114,7 @@ public sealed class CopyRoomTests : IDisposable
         Assert.Null(cluster.Service<NodeStorage>(2).FindReplica(range));
 
         var refused = await Assert.ThrowsAsync<GrainDbException>(() => SplitAsync(cluster, range, "n1"));
-        Assert.StartsWith("node us1 has no room", refused.Failure.Detail, StringComparison.Ordinal);
+        Assert.StartsWith("node us1 has no free space", refused.Failure.Detail, StringComparison.Ordinal);
 
         await cluster.KillAsync(eu);
         var preview = await PreviewAsync(cluster, us);
@@ -179,7 +179,7 @@ public sealed class CopyRoomTests : IDisposable
             await nodes.BeginAsync(new RestoreRequest("all", Keyspace: "shop", As: "again"))
         );
 
-        Assert.Matches("^keyspace 'again' is not restored: node .* has no room", error);
+        Assert.Matches("^keyspace 'again' is not restored: node .* has no free space", error);
     }
 
     private static void MakeTight(GrainDbCluster cluster, int node) =>
@@ -214,6 +214,6 @@ public sealed class CopyRoomTests : IDisposable
         cluster.UntilAsync(async () =>
             (
                 await cluster.View(Math.Min(1, cluster.Nodes.Count - 1)).GetRangeAsync(range, Token)
-            ).WaitingFor?.StartsWith($"node {node} has no room", StringComparison.Ordinal) == true
+            ).WaitingFor?.StartsWith($"node {node} has no free space", StringComparison.Ordinal) == true
         );
 }

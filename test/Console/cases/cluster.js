@@ -178,11 +178,11 @@ export function clusterCases() {
             await tab.link(new RegExp(`^Ranges unavailable ${ranges.unavailable} `)).waitFor();
             await tab.link('Ranges').click();
             await tab.link(/^Range \d+$/).click();
-            await tab.sees('No majority of its replicas can take a write: node3 does not answer.');
+            await tab.sees('No majority of its replicas can take a write: node3 does not respond.');
             await tab.link('Overview').click();
             await tab.link(/^Ranges degraded/).click();
             await tab.link(/^Range \d+$/).click();
-            await tab.sees(/It has a majority.*node3 does not answer/);
+            await tab.sees(/It has a majority.*node3 does not respond/);
 
             // The other nodes answer, so only the dead node and its ranges are missing.
             await tab.visit('keys', { keyspace: 'shop', prefix: 'prices/', where: '$.currency = "EUR"' });
@@ -197,7 +197,7 @@ export function clusterCases() {
             for (const name of Object.keys(cluster.nodes).filter(name => name !== 'node1')) await cluster.kill(name);
             await tab.page.locator('.verdict.bad', { hasText: 'The state of the cluster is unknown' }).waitFor();
             await cluster.kill('node1');
-            await tab.sees(/The node at .* does not answer/);
+            await tab.sees(/The node at .* does not respond/);
             await tab.link(/^Ranges healthy unknown/).waitFor();
             assert.deepEqual(new Set(await tab.page.locator('.tile strong').allTextContents()), new Set(['unknown']));
         },

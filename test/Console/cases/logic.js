@@ -143,7 +143,7 @@ export function logicCases() {
             sentence([region('eu', true, 60_000), region('us', true), region('ap', false)], {
                 ranges: { value: [waiting, waiting] },
             }),
-            'Region ap does not answer and 1 transaction waits for a region.',
+            'Region ap does not respond and 1 transaction waits for a region.',
         );
         assert.equal(
             sentence([region('eu', true), region('ap', false)], { nodes: { error: {} } }),

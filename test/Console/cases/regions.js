@@ -15,9 +15,9 @@ export function regionCases() {
             await tab.sees(/3 nodes are up in 3 regions/);
             await tab.assertFits();
             await tab.link('Regions').click();
-            await tab.sees(/All 3 regions answer, and no reader is more than .*s behind/);
+            await tab.sees(/All 3 regions respond, and no reader is more than .*s behind/);
             await row(tab, 'Who is behind whom', /^us behind ap [\d.]+\sm?s/).waitFor();
-            await row(tab, 'Regions', /^ap answers ap1 receipts rides .* Not for receipts: no reader/).waitFor();
+            await row(tab, 'Regions', /^ap responds ap1 receipts rides .* Not for receipts: no reader/).waitFor();
             await tab.assertFits();
             assert.equal(await tab.button(/^Fail over/).count(), 0);
 
@@ -50,7 +50,7 @@ export function regionCases() {
         { role: 'admin', refused: /status of 50[34]/ },
         async tab => {
             await loseRegion(cluster, ODD_TEXT, 'booked for Ada');
-            await tab.page.locator('.verdict.bad', { hasText: /^Region ap does not answer.*ranges are/ }).waitFor();
+            await tab.page.locator('.verdict.bad', { hasText: /^Region ap does not respond.*ranges are/ }).waitFor();
             await tab.link('Regions').click();
             await row(tab, 'Regions', /^ap silent/).waitFor();
             await tab.button('Fail over ap').click();

@@ -27,7 +27,7 @@ export function silenceCases() {
                         .waitFor();
                     // The lists of sagas get no response, so they cannot learn of the failure by themselves.
                     await tab.page.route(isData, route => route.request().url().includes('/sagas') || fail(route));
-                    await tab.sees(/The node at .* does not answer/);
+                    await tab.sees(/The node at .* does not respond/);
                     assert.deepEqual(await tab.page.locator(figures).allTextContents(), []);
                     assert.equal(await tab.page.locator('.freshness').textContent(), '');
                     await tab.page.unroute(isData);

@@ -47,7 +47,7 @@ public sealed class DepartureTests
         BringBack("node2");
 
         Assert.Equal(
-            new DepartureVerdict(DepartureStep.Wait, "it must give its states to node1: no answer came"),
+            new DepartureVerdict(DepartureStep.Wait, "it must give its states to node1: no response came"),
             _trio.Depart(Old, "node2")
         );
     }

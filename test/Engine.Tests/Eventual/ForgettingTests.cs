@@ -91,7 +91,7 @@ public sealed class ForgettingTests
 
         Assert.Null(trio.Run(round.RunAsync(Timestamp.Max, [], CancellationToken.None)));
 
-        Assert.Equal("the comparison with node node3 ended: no answer came", round.Problem);
+        Assert.Equal("the comparison with node node3 ended: no response came", round.Problem);
     }
 
     [Fact]

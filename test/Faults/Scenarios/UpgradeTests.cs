@@ -98,9 +98,9 @@ public sealed class UpgradeTests
             _ => false,
         };
 
+    /// <summary>The last release ends these words with "answer", and this one with "respond".</summary>
     private static bool BlamesCoordinator(TimedRequest request) =>
-        request.Answer.Text("detail")?.StartsWith("the transaction's node did not answer", StringComparison.Ordinal)
-        ?? false;
+        request.Answer.Text("detail")?.StartsWith("the transaction's node did not ", StringComparison.Ordinal) ?? false;
 
     /// <summary>Waits until the nodes, in their present mix of versions, have served clients of every kind.</summary>
     private static async Task EveryKindServedAsync(FaultRun run, EveryRequest load)

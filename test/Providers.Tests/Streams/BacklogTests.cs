@@ -58,7 +58,7 @@ public sealed class BacklogTests(Hosts hosts)
             Assert.EndsWith("the silo waits for the database", warning, StringComparison.Ordinal)
         );
         database.RefusesGet = _ => false;
-        await logged.AwaitAsync(9711, subscriber, "no answer");
+        await logged.AwaitAsync(9711, subscriber, "no response");
         gate.Open();
         await stream.AssertHeardAsync(subscriber, events);
     }

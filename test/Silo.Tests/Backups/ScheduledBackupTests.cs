@@ -43,7 +43,7 @@ public sealed class ScheduledBackupTests : BucketTestBase
             outage.Elapsed.TotalMinutes >= 1 && (await StatusAsync())["lastError"] is not null
         );
         await NoteMomentAsync(); // so the cluster takes writes
-        Assert.Matches($"last backup failed: {store.NamedAs}: .*no answer", await RunAsync(1, "status"));
+        Assert.Matches($"last backup failed: {store.NamedAs}: .*no response", await RunAsync(1, "status"));
         Assert.Matches("graindb_backup_last_failure{.*cause=\"store\".*} 1", await GetAsync("/metrics", process: 2));
         store.Resume();
         var newest = await AwaitBackupAsync();

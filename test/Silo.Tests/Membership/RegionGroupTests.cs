@@ -99,7 +99,7 @@ public sealed class RegionGroupTests
         var other = await Assert.ThrowsAsync<IOException>(() =>
             ClusterClient.OpenLinkAsync(eu.Trust, () => us.Certificate, address with { Node = "eu2" }, Token)
         );
-        Assert.StartsWith("node eu1 answers at", other.Message, StringComparison.Ordinal);
+        Assert.StartsWith("node eu1 responds at", other.Message, StringComparison.Ordinal);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
             us.Regions.ConnectAsync("eu1", new CancellationToken(canceled: true))
         );

@@ -195,7 +195,7 @@ public sealed class MembershipServerTests : IDisposable
             var refused = await Assert.ThrowsAsync<StartRefusedException>(() =>
                 MembershipServer.PrepareAsync(choice, TimeSpan.FromSeconds(1))
             );
-            Assert.Equal($"--membership {choice.Redacted}: the server did not answer within 1 s", refused.Message);
+            Assert.Equal($"--membership {choice.Redacted}: the server did not respond within 1 s", refused.Message);
         }
     }
 

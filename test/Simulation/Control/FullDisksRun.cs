@@ -108,7 +108,7 @@ internal static class FullDisksRun
                 (await leader.WriteAsync(new([missing], generation))).Failure,
             ];
             cluster.Expect(
-                answers.All(each => each?.Detail.Contains("too few of its replicas have room") == true),
+                answers.All(each => each?.Detail.Contains("too few of its replicas have free space") == true),
                 "a read behind a record that sticks is not told of the full disks"
             );
         });

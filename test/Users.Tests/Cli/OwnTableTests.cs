@@ -151,7 +151,7 @@ public sealed class OwnTableTests(CliCluster fixture)
     [InlineData("a,b\nNA,1\n", "--key-from a --null NA", "Line 2: The row has no key: 'a' is empty or null")]
     [InlineData("a,b\n1,2\n", "--key-from a --key-from c", "no header with the columns 'a' and 'c'")]
     [InlineData("a,b\n1,2\n", "", "For a table without a key, give --number-rows")]
-    [InlineData("a,b\n1,NA\n", "--key-from a --column-type b=number", "If that text means null, name it with --null")]
+    [InlineData("a,b\n1,NA\n", "--key-from a --column-type b=number", "If that string means null, name it with --null")]
     [InlineData("key,value\na,NA\n", "--null NA", "--null are for your own table")]
     [InlineData("{\"a\":1}", "--key-from a --null NA", "--null are for CSV")]
     public Task A_refusal_names_the_column_or_the_option_that_helps(string file, string options, string cause) =>

@@ -35,7 +35,7 @@ public sealed class HealthCheckTests(ClusterFixture fixture)
         HealthCheckResult result;
         while ((result = await CheckAsync(services, "graindb")).Status == HealthStatus.Healthy)
             await Task.Delay(50, limit.Token); // its lease has to end
-        Assert.Contains("answered 503", result.Description, StringComparison.Ordinal);
+        Assert.Contains("returned 503", result.Description, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class HealthCheckTests(ClusterFixture fixture)
         var down = await CheckAsync(services, "graindb");
 
         Assert.Equal(HealthStatus.Unhealthy, down.Status);
-        Assert.Contains($"{stopping.Urls.Single()} answered 503", down.Description, StringComparison.Ordinal);
+        Assert.Contains($"{stopping.Urls.Single()} returned 503", down.Description, StringComparison.Ordinal);
         Assert.Equal(["/health/ready"], asked);
     }
 

@@ -26,7 +26,7 @@ export function whenSilent(listener) {
 }
 
 function silence() {
-    const error = failure(`The node at ${location.host} does not answer.`, { outcome: 'unknown' });
+    const error = failure(`The node at ${location.host} does not respond.`, { outcome: 'unknown' });
     onSilent?.(error);
     return error;
 }
@@ -66,7 +66,7 @@ export async function request(
     if (GATEWAY_FAILURES.includes(response.status) && !response.headers.get('Content-Type')?.includes('json'))
         throw silence();
     const problem = await response.json().catch(() => ({ outcome: 'unknown' }));
-    throw failure(problem.detail ?? `The answer has status ${response.status}.`, problem);
+    throw failure(problem.detail ?? `The response has status ${response.status}.`, problem);
 }
 
 /** Reads JSON. The members named in `verbatim` hold users' documents, and stay JSON text. */

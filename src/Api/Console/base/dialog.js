@@ -7,7 +7,7 @@ const NOTICE_MILLISECONDS = 8000;
 const OUTCOMES = {
     notApplied: 'Nothing was changed.',
     applied: 'The change was made nevertheless.',
-    unknown: 'The change may have been made. Check before you repeat it.',
+    unknown: 'The change may have been made. Check before you retry it.',
 };
 
 let noticeTimer;

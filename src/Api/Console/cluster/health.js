@@ -49,7 +49,7 @@ export function explain(range) {
         .filter(replica => !works(replica))
         .map(({ node, state, role }) =>
             state === 'unreachable'
-                ? `${node} does not answer`
+                ? `${node} does not respond`
                 : `the ${role === 'reader' ? role : 'replica'} on ${node} is ${words(state)}`,
         )
         .concat((range.lacksReadersIn ?? []).map(region => `${region} has no complete reader`));

@@ -42,7 +42,7 @@ export const rangePage = id =>
                 card(
                     'Transactions that keep keys locked',
                     undecidedTable(range),
-                    note('They end by themselves when the range that decides them answers.'),
+                    note('They end by themselves when the range that decides them responds.'),
                 ),
             card('Replicas', replicaTable(range, regionsByNode())),
             card('Details', details(range)),

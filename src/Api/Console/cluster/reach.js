@@ -36,7 +36,7 @@ export function findingsOf(regions) {
     else if (silent.length > 0)
         findings.push([
             'bad',
-            silent.length === 1 ? `region ${silent[0]} does not answer` : `regions ${listed(silent)} do not answer`,
+            silent.length === 1 ? `region ${silent[0]} does not respond` : `regions ${listed(silent)} do not respond`,
         ]);
     const worst = lagsOf(regions).find(lag => !silent.includes(lag.region) && !lag.isHomeSilent);
     if (worst?.seconds === null)

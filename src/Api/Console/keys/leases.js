@@ -27,7 +27,7 @@ const listCard = cursor =>
         'Living leases',
         loaded(watch(withQuery('/v1/admin/leases', { cursor, limit: PAGE_LEASES })), page => [
             page.unavailable.length > 0 &&
-                problem(`The leases in ${listed(page.unavailable)} are missing, because their range does not answer.`),
+                problem(`The leases in ${listed(page.unavailable)} are missing, because their range does not respond.`),
             leaseTable(page.leases, MAX_KEYS_IN_LIST, 'No leases found.'),
             page.sweeping.length > 0 &&
                 note(`The database still looks for keys that have lost their leases, in ${listed(page.sweeping)}.`),

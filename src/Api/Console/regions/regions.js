@@ -63,7 +63,7 @@ function verdictOf(regions) {
     if (findings.length > 0) return summarize(findings);
     const [worst] = lagsOf(regions);
     const lag = worst ? `, and no reader is more than ${duration(worst.seconds)} behind` : '';
-    return { tone: 'good', sentence: `All ${regions.length} regions answer${lag}.` };
+    return { tone: 'good', sentence: `All ${regions.length} regions respond${lag}.` };
 }
 
 const holds = ({ nodes }, replica) => nodes.some(node => node.name === replica.node);
@@ -93,7 +93,7 @@ const regionTable = (regions, ranges, hasCatalog) =>
                 h('span.muted', region.isWitness && ' witness', region.isOwn && ' (here)'),
             ],
         },
-        { title: 'State', cell: region => (region.reachable ? badge('good', 'answers') : badge('bad', 'silent')) },
+        { title: 'State', cell: region => (region.reachable ? badge('good', 'responds') : badge('bad', 'silent')) },
         {
             title: 'Nodes',
             cell: region =>

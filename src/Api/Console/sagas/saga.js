@@ -11,10 +11,10 @@ import { isStuck, ORDER_DEFINITION, statusOf, toneOf } from './list.js';
 import { timelineCard } from './timeline.js';
 
 const ADVICE = {
-    stuckForward: 'A step keeps failing. Mend the cause and retry the step, or do its work by hand and skip it.',
+    stuckForward: 'A step keeps failing. Fix the cause and retry the step, or do its work by hand and skip it.',
     stuckBackward:
         'The saga is turning back, and undoing a step keeps failing. ' +
-        'Mend the cause and retry the step, or undo it by hand and mark it undone.',
+        'Fix the cause and retry the step, or undo it by hand and mark it undone.',
 };
 
 const MEANINGS = {

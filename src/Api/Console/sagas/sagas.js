@@ -63,7 +63,7 @@ function groupCard({ name, label, title = label, status, none }, { definition, r
                 page.region &&
                     problem(
                         `Only the sagas of region ${page.region}` +
-                            (region ? '.' : ', because another region does not answer.'),
+                            (region ? '.' : ', because another region does not respond.'),
                     ),
                 sagaTable(page.items, hasPages ? 'None on this page.' : `No saga ${none}.`),
                 hasPages &&

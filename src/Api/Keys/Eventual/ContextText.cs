@@ -28,7 +28,7 @@ internal static class ContextText
         if (text is null)
             return default;
         if (text.Length == 0)
-            throw BadInput.Request($"{name} is empty; leave it out, or send the context from an earlier answer.");
+            throw BadInput.Request($"{name} is empty; leave it out, or send the context from an earlier response.");
         if (text.Length > Base64Url.GetEncodedLength(EventualLimits.MaxLongContextBytes))
             throw BadInput.Request(
                 $"{name} has {text.Length} characters; "
@@ -38,13 +38,13 @@ internal static class ContextText
         if (text.AsSpan().IndexOfAnyExcept(Alphabet) is >= 0 and var wrong)
             throw BadInput.Request(
                 $"{name} is not base64url at position {wrong}: '{QueryParameters.Shorten(text[wrong..])}'. "
-                    + "Send it unchanged from an earlier answer."
+                    + "Send it unchanged from an earlier response."
             );
         var bytes = new byte[Base64Url.GetMaxDecodedLength(text.Length)];
         if (Base64Url.DecodeFromChars(text, bytes, out _, out var written) != OperationStatus.Done)
             throw BadInput.Request(
                 $"{name} is not base64url: {text.Length} characters cannot be a complete encoding. "
-                    + "Send it unchanged from an earlier answer."
+                    + "Send it unchanged from an earlier response."
             );
         var context = bytes.AsMemory(0, written);
         return states.ProblemOf(context, key) is { } problem

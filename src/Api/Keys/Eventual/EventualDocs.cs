@@ -19,8 +19,8 @@ internal sealed record CrdtView(
 internal static class EventualDocs
 {
     public const string ReadLevels =
-        "On eventual keyspaces one, quorum (default), all or r=n: so many replicas must answer. "
-        + "If more than one, they also have the returned state before the answer. "
+        "On eventual keyspaces one, quorum (default), all or r=n: so many replicas must respond. "
+        + "If more than one, they also have the returned state before the response. "
         + RegionLevels;
     public const string WriteLevels =
         "On eventual keyspaces one, quorum (default), all or w=n: the write must be durable on so many replicas. "
@@ -29,7 +29,7 @@ internal static class EventualDocs
         "local is a majority in the region that was asked, and the default if the keyspace names regions. "
         + "each is a majority in every region.";
     public const string ContextText =
-        "On eventual keyspaces: the context from an earlier answer for the key. "
+        "On eventual keyspaces: the context from an earlier response for the key. "
         + "The write replaces the values that the context has seen. Others stay beside the new value.";
     public const string ContextAnswer =
         "On eventual keyspaces: the context for the next write of the key. Also present with 404 for a deleted key.";
@@ -41,7 +41,7 @@ internal static class EventualDocs
             .WithHeader(Consistency.Header, write ? WriteLevels : ReadLevels)
             .WithHeader(
                 KeyRequest.TimeoutHeader,
-                "Time limit of the operation, like 500ms or 2s: 10s by default, at most 60s."
+                "Timeout of the operation, like 500ms or 2s: 10s by default, at most 60s."
             );
         return write ? builder.WithHeader(KeyRequest.ContextHeader, ContextText) : builder;
     }

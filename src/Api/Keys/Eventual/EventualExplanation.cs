@@ -22,8 +22,8 @@ internal sealed record EventualVoteView
 
     [Description(
         "ok; pending: the coordinator had enough other replies; timeout: it cannot be reached, "
-            + "or did not answer in time; error: it answered with an error; hinted: it did not store the write, "
-            + "and another node keeps a hint for it; needsRepair: it answered, but does not count until it is repaired."
+            + "or did not respond in time; error: it responded with an error; hinted: it did not store the write, "
+            + "and another node keeps a hint for it; needsRepair: it responded, but does not count until its repair."
     )]
     [ClosedSet(typeof(EventualReply))]
     public required string Reply { get; init; }
@@ -33,7 +33,7 @@ internal sealed record EventualVoteView
     )]
     public required string? Clock { get; init; }
 
-    [Description("Of a read: whether it lacked a write that the answer includes.")]
+    [Description("Of a read: whether it lacked a write that the response includes.")]
     public required bool Stale { get; init; }
 
     internal static IReadOnlyList<EventualVoteView> Of(IReadOnlyList<EventualVote> votes) =>
@@ -71,7 +71,7 @@ internal sealed record EventualWriteExplanation
     [Description("The coordinating replica; null when none was reached.")]
     public required CoordinatorView? ServedBy { get; init; }
 
-    [Description("The replies of the replicas up to the answer. The write goes to all of them.")]
+    [Description("The replies of the replicas before the response. The write goes to all of them.")]
     public required IReadOnlyList<EventualVoteView> Replicas { get; init; }
 
     internal static EventualWriteExplanation Of(EventualRequest request, EventualWriteResult result) =>
@@ -106,7 +106,7 @@ internal sealed record EventualReadExplanation
     [Description("The requested consistency: one, quorum, all, local, each or r=n.")]
     public required string Level { get; init; }
 
-    [Description("Number of replicas that had to answer.")]
+    [Description("Number of replicas that had to respond.")]
     public required int Needed { get; init; }
 
     public required bool Found { get; init; }
@@ -120,12 +120,12 @@ internal sealed record EventualReadExplanation
     [Description("The coordinating replica; null when none was reached.")]
     public required CoordinatorView? ServedBy { get; init; }
 
-    [Description("The replies of the replicas up to the answer.")]
+    [Description("The replies of the replicas before the response.")]
     public required IReadOnlyList<EventualVoteView> Replicas { get; init; }
 
     [Description(
-        "Whether the coordinator sent missing writes to a replica before the answer. "
-            + "It also repairs replicas that answer later."
+        "Whether the coordinator sent missing writes to a replica before the response. "
+            + "It also repairs replicas that respond later."
     )]
     public required bool RepairTriggered { get; init; }
 

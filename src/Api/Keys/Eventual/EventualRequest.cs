@@ -50,7 +50,7 @@ internal readonly record struct EventualRequest(
         if (!write)
         {
             if (headers.ContainsKey(KeyRequest.ContextHeader))
-                throw BadInput.Request($"{KeyRequest.ContextHeader} is only for writes; the answer of a read has one.");
+                throw BadInput.Request($"{KeyRequest.ContextHeader} is only for writes; a read returns one.");
             Idempotency.IdempotencyKey.Refuse(headers, "reads change nothing.");
         }
 

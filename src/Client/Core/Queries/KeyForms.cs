@@ -45,7 +45,7 @@ internal sealed class KeyForms
         place.Shape.KeyForms is { HasText: true }
             ? throw Expressions.Refuse(
                 place.Source,
-                "with KeyTextConverter a key is stored as text or as an object, so only Where can use it; "
+                "with KeyTextConverter a key is stored as a string or as an object, so only Where can use it; "
                     + "to sort, group or index it, declare the member as a string"
             )
             : place;

@@ -192,7 +192,7 @@ internal sealed class QueryRun<TItem>(
                 ? group.Sum
                 : throw Expressions.Refuse(
                     number.Body,
-                    "a match has NaN, a text or a number that no decimal holds; leave it out with Where, or add in C#"
+                    "a match has NaN, a string or a number that no decimal holds; leave it out with Where, or add in C#"
                 )
         );
 

@@ -164,8 +164,8 @@ internal sealed class QueryTranslator(StoredPlaces places)
         if ((how is not StringComparison.Ordinal && how != StringComparer.Ordinal) || number is not 0)
             throw Expressions.Refuse(
                 call,
-                "the database orders texts only ordinally, without a culture; write string.CompareOrdinal(a, b) < 0 or "
-                    + "the like, and to ignore case, pass both through ToLowerInvariant"
+                "the database orders strings only ordinally, without a culture; write string.CompareOrdinal(a, b) < 0 "
+                    + "or the like, and to ignore case, pass both through ToLowerInvariant"
             );
         if (!places.IsStored(one))
             (one, other, word) = (other, one, word == "eq" ? word : $"{(word[0] == 'l' ? 'g' : 'l')}{word[1..]}");
@@ -178,10 +178,13 @@ internal sealed class QueryTranslator(StoredPlaces places)
             text is not null
             && !string.Equals(text, Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)), StringComparison.Ordinal)
         )
-            throw Expressions.Refuse(call, "its text has half of a surrogate pair, which JSON cannot have; cut it off");
+            throw Expressions.Refuse(
+                call,
+                "its string has half of a surrogate pair, which JSON cannot have; cut it off"
+            );
         return place.Scalars.Write(text, one)?.ToString() == text
             ? OrdinalBound(place, word, text)
-            : throw Expressions.Refuse(one, $"a converter changes its text; {Advice.Instead(Use.Condition)}");
+            : throw Expressions.Refuse(one, $"a converter changes its string; {Advice.Instead(Use.Condition)}");
     }
 
     private JsonObject Equate(BinaryExpression comparison, Expression stored, object? value)
@@ -244,7 +247,7 @@ internal sealed class QueryTranslator(StoredPlaces places)
         if (value is null || place.PairKey is not null)
             return Equal(place, value);
         if (place.Shape.Plain == typeof(object) || value is Array)
-            throw Expressions.Refuse(place.Source, "a read gives another object; declare it as a text or a number");
+            throw Expressions.Refuse(place.Source, "a read gives another object; declare it as a string or a number");
         var stored = Array.Find(Expressions.OperandsOf(call), places.IsStored)!;
         var type =
             stored is UnaryExpression boxing && stored.Type == typeof(object) ? boxing.Operand.Type : stored.Type;

@@ -115,7 +115,7 @@ internal sealed class ScalarForm
                 throw Expressions.Refuse(source, "JSON has no such number; compare it with a finite one"),
             decimal when !IsNumber && _type == typeof(decimal) => throw Expressions.Refuse(
                 source,
-                "it is stored as text, where 1.50 is not 1.5; store it as a number"
+                "it is stored as a string, where 1.50 is not 1.5; store it as a number"
             ),
             _ when _type.IsInstanceOfType(constant) => WriteOwn(WithKind(constant)),
             not (double or float or decimal) when _type.IsEnum => _shape.Write(Enum.ToObject(_type, constant)),

@@ -237,7 +237,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             }
             : throw Expressions.Refuse(
                 source,
-                "it can only trim a text, change its case or ignore that; use one of them"
+                "it can only trim a string, change its case or ignore that; use one of them"
             );
 
     /// <exception cref="NotSupportedException">The stored values have another order than those in C#.</exception>

@@ -45,7 +45,7 @@ internal static class UniqueFields
             string text => text,
             Key key when Utf8.IsValid(key.Bytes.Span) => key.ToString(),
             Key => throw new NotSupportedException(
-                $"A field of the unique rule '{rule}' is a Key that is not UTF-8, so it has no text of its own. "
+                $"A field of the unique rule '{rule}' is a Key that is not UTF-8, so it is no string. "
                     + "Write the field as Convert.ToHexString(key.Bytes.Span)."
             ),
             bool flag => flag ? "true" : "false",
@@ -56,9 +56,9 @@ internal static class UniqueFields
             DateTimeOffset time => Format(time.UtcDateTime, "O"),
             DateTime time => Format(time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time, "O"),
             _ => throw new NotSupportedException(
-                $"A field of the unique rule '{rule}' is a {ValueJson.NameOf(field.GetType())}. A field must be text, "
-                    + "a Key, an integer, a decimal, a bool, an enum, a Guid, a date or a time. Give its members as "
-                    + "fields of their own, or turn it into text."
+                $"A field of the unique rule '{rule}' is a {ValueJson.NameOf(field.GetType())}. A field must be a "
+                    + "string, a Key, an integer, a decimal, a bool, an enum, a Guid, a date or a time. Give its "
+                    + "members as fields of their own, or turn it into a string."
             ),
         };
 

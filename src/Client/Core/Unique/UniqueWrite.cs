@@ -124,7 +124,7 @@ internal static class UniqueWrite
         if (!await rounds.TryWaitAsync([.. busy.Select(each => (each.Keyspace, each.Bytes))]))
             throw store.Refusal(
                 "version_mismatch",
-                "Until the time limit, others kept changing a key under a unique rule, or a reservation of it.",
+                "Until the timeout, others kept changing a key under a unique rule, or a reservation of it.",
                 key
             );
     }

@@ -65,7 +65,7 @@ internal sealed class MetaRequests(ICatalog catalog, TimeProvider time)
                     ?? Failure.NotApplied(
                         ErrorCode.Unavailable,
                         $"this node does not know keyspace '{name}' and cannot look it up, "
-                            + "because the catalog does not answer"
+                            + "because the catalog does not respond"
                     )
             );
     }

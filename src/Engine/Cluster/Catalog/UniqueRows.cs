@@ -120,7 +120,7 @@ internal static class UniqueRows
         if (rules.Length > MaxRules || rules.Sum(rule => rule.Prefix.Length + rule.Suffix.Length) > MaxBytes)
             throw Failed(
                 ErrorCode.InvalidRequest,
-                $"keyspace '{map.Keyspace.Name}' has no room for the unique rule '{added.Name}' of "
+                $"keyspace '{map.Keyspace.Name}' has no space for the unique rule '{added.Name}' of "
                     + $"{ErrorText.Quote(added.Prefix)}; the limit is {MaxRules} rules with {MaxBytes} bytes of "
                     + "prefixes. Let one rule bind a shorter prefix, with the tenant as a further field"
             );

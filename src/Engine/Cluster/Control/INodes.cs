@@ -73,7 +73,7 @@ internal interface INodes
     async Task<T> UnlessSilentAsync<T>(string node, Task<T> call) =>
         await EndsBeforeSilenceAsync(node, call)
             ? await call
-            : throw new TimeoutException($"node {node} does not answer");
+            : throw new TimeoutException($"node {node} does not respond");
 
     /// <summary>Asks a node to campaign unless it leads, and returns whether it leads.</summary>
     Task<bool> AskToCampaignAsync(string node, RangeId range, ElectionReason reason);

@@ -53,7 +53,7 @@ internal sealed class LeaderFinder
             throw new GrainDbException(
                 Failure.NotApplied(
                     ErrorCode.Unavailable,
-                    $"the leader of range {range} on node {hint.Leader} does not answer yet"
+                    $"the leader of range {range} on node {hint.Leader} does not respond yet"
                 )
             );
         var health = _nodes.Health;
@@ -101,7 +101,7 @@ internal sealed class LeaderFinder
         _nodes.FindCutOff(range) is { } region
             ? Failure.NotApplied(
                 ErrorCode.RegionUnreachable,
-                $"range {range.Id} of keyspace '{range.Keyspace}' needs region {region}, of which no node answers"
+                $"range {range.Id} of keyspace '{range.Keyspace}' needs region {region}, of which no node responds"
             ) with
             {
                 RetryAfter = _options.ActionPause,

@@ -18,7 +18,7 @@ internal readonly record struct NodeFacts(string? Absence, IReadOnlyDictionary<R
 
     public static NodeFacts Down => new("is down", null);
 
-    public static NodeFacts Silent => new("does not answer", null);
+    public static NodeFacts Silent => new("does not respond", null);
 }
 
 /// <summary>

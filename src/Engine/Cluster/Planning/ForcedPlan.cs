@@ -249,7 +249,7 @@ internal sealed class ForcedPlan
         if (IsStranded(_snapshot.FindRange(RangeId.Meta)!))
             return Invalid(
                 $"region {region} cannot be failed over by force: the catalog has no majority without it. "
-                    + $"That needs a third region or a witness, added while {region} answers"
+                    + $"That needs a third region or a witness, added while {region} responds"
             );
         return null;
     }

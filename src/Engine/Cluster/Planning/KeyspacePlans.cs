@@ -103,15 +103,15 @@ internal static class KeyspacePlans
             .ToList();
         var silent = leaving.Where(nodes => nodes.Count(isUp) * 2 < nodes.Count()).Select(nodes => nodes.Key).ToList();
         foreach (var region in silent.Distinct(StringComparer.Ordinal))
-            yield return $"Region {region} does not answer. The change waits until its nodes answer or count as lost. "
-                + "If they count as lost, reads at every level miss the writes that the other regions have not got, "
-                + "until those nodes return.";
+            yield return $"Region {region} does not respond. The change waits until its nodes respond or count as "
+                + "lost. If they count as lost, reads at every level miss the writes that the other regions have not "
+                + "got, until those nodes return.";
         var down = map
             .Ranges.SelectMany(range => range.Nodes)
             .Distinct(StringComparer.Ordinal)
             .Where(node => !isUp(node) && !snapshot.IsGone(node) && !silent.Contains(snapshot.RegionOf(node)));
         foreach (var node in leaving.Count > 0 ? down : [])
-            yield return $"Node {node} does not answer. The change waits until it answers or counts as lost.";
+            yield return $"Node {node} does not respond. The change waits until it responds or counts as lost.";
     }
 
     private static int Copies(KeyspaceMove move) => move.To.Count + move.NewReaders.Count;

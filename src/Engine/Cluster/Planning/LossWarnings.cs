@@ -12,7 +12,7 @@ internal static class LossWarnings
         + "the lock. Stop the programs that hold locks, unless they check the lock with each write.";
 
     private const string Repetitions =
-        "Idempotency keys are lost with the data, so a request that a client repeats can take effect again.";
+        "Idempotency keys are lost with the data, so a request that a client retries can take effect again.";
 
     /// <summary>Of a forced failover and of a recovery, which both lose the last records of ranges.</summary>
     public static IReadOnlyList<string> OfLostRecords { get; } =

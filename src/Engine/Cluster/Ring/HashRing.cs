@@ -157,7 +157,7 @@ public sealed class HashRing
     public int GetNodes(ulong token, Span<int> destination)
     {
         if (destination.IsEmpty)
-            throw new ArgumentException("The destination must have room for at least one node.", nameof(destination));
+            throw new ArgumentException("The destination must have space for at least one node.", nameof(destination));
         return _nodes.Length == 0 ? 0 : Walk(Positions.Find(token), destination);
     }
 

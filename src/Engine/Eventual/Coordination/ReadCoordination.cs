@@ -180,7 +180,7 @@ internal sealed class ReadCoordination
                     : Failure.NotApplied(
                         ErrorCode.Unavailable,
                         _merged is null
-                            ? "too few replicas answered for this level"
+                            ? "too few replicas responded for this level"
                             : "too few replicas confirmed the read state in time"
                     ),
                 State = met && !merged.IsEmpty ? DottedSetCodec.Encode(merged) : default,

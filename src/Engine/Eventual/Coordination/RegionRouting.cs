@@ -110,7 +110,7 @@ internal static class RegionRouting
         var awayRegions = away.Values.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal);
         return Failure.NotApplied(
             ErrorCode.RegionUnreachable,
-            $"this level needs replicas in {string.Join(" or ", awayRegions)}, where no node answers"
+            $"this level needs replicas in {string.Join(" or ", awayRegions)}, where no node responds"
         );
     }
 }

@@ -23,7 +23,7 @@ internal static class WriteForwarding
             };
 
     public static Failure Unanswered(string node) =>
-        Failure.Unknown(ErrorCode.OutcomeUnknown, $"node {node} did not answer; the write may have happened");
+        Failure.Unknown(ErrorCode.OutcomeUnknown, $"node {node} did not respond; the write may have happened");
 
     /// <summary>This node's replica first, if there is one, and then the others in order of preference.</summary>
     public static IEnumerable<ReplicaDescriptor> Candidates(

@@ -66,7 +66,7 @@ internal sealed class WriteInquiry(
                 answers.Exists(answer => answer is { Outcome: EventualOutcome.OldConfiguration }),
                 refusal: null,
                 "the coordinating replica lost its records of requests, "
-                    + "and not all other replicas answered whether this one has taken effect"
+                    + "and not all other replicas said whether this one has taken effect"
             );
     }
 
@@ -97,7 +97,7 @@ internal sealed class WriteInquiry(
             : ToFailure(
                 fetched.Exists(each => each.IsOld),
                 fetched.Find(each => each.Refusal is not null).Refusal,
-                "this replica lacks writes that the context has seen, and not all other replicas answered"
+                "this replica lacks writes that the context has seen, and not all other replicas responded"
             );
     }
 

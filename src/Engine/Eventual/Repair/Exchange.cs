@@ -324,7 +324,7 @@ internal sealed class Exchange
     {
         _cancellationToken.ThrowIfCancellationRequested();
         if (answer is null)
-            throw new StoppedException("no answer came");
+            throw new StoppedException("no response came");
         return outcome(answer) == EventualOutcome.Done
             ? answer
             : throw new StoppedException($"refused: {outcome(answer)}");

@@ -147,7 +147,7 @@ internal sealed class PartitionRepair
             asNew += answer is { Outcome: EventualOutcome.Joining } ? 1 : 0;
         }
 
-        return asNew < Others(configuration).Count() ? "no replica that has joined answered"
+        return asNew < Others(configuration).Count() ? "no replica that has joined responded"
             : await _replica.JoinAsync(epoch: 0) ? null
             : "the replica cannot write";
     }

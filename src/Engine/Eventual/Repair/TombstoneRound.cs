@@ -151,7 +151,8 @@ internal sealed class TombstoneRound
         if (answer is { Outcome: EventualOutcome.Done })
             return answer;
         Problem ??=
-            $"step {step} failed on node {member.Node}: {answer?.Detail ?? answer?.Outcome.ToString() ?? "no answer"}";
+            $"step {step} failed on node {member.Node}: "
+            + (answer?.Detail ?? answer?.Outcome.ToString() ?? "no response");
         return null;
     }
 }

@@ -107,7 +107,7 @@ internal sealed class GarbageCollection(
                     Failure.NotApplied(
                         ErrorCode.Unavailable,
                         $"range {leader.Range} cannot remove all its garbage now: it is being split, repaired or "
-                            + "unloaded, or its disk lacks the room"
+                            + "unloaded, or its disk lacks free space"
                     )
                 );
             await SweepAsync(replica);

@@ -75,7 +75,7 @@ internal static partial class DiskWatchLog
     [LoggerMessage(
         1110,
         LogLevel.Error,
-        "{Reason}; reads continue. Make room as in docs/operations/disks.md#a-full-disk"
+        "{Reason}; reads continue. Free up space as in docs/operations/disks.md#a-full-disk"
     )]
     public static partial void Full(ILogger logger, string reason);
 
@@ -92,8 +92,8 @@ internal static partial class DiskWatchLog
     [LoggerMessage(
         1113,
         LogLevel.Warning,
-        "range {Range} is not split or copied until there is room: {Reason} (make room, or lower the weight of "
-            + "the node; see docs/operations/disks.md#room-for-copies)"
+        "range {Range} is not split or copied until there is free space: {Reason} (free up space, or lower the "
+            + "weight of the node; see docs/operations/disks.md#room-for-copies)"
     )]
     public static partial void CopyRefused(ILogger logger, RangeId range, string reason);
 }

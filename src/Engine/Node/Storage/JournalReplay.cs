@@ -31,7 +31,7 @@ internal sealed class JournalReplay(
         {
             throw new IOException(
                 $"the journal cannot be replayed: {exception.Message}. "
-                    + "Make room or check the disk, and keep all files of this node. "
+                    + "Free up space or check the disk, and keep all files of this node. "
                     + $"Only {Journal.FileName}{JournalEnd.Suffix} may be deleted, if it cannot be read",
                 exception
             );

@@ -58,7 +58,7 @@ internal static partial class NodeStorageLog
     [LoggerMessage(
         1151,
         LogLevel.Warning,
-        "a flush or merge of runs failed, and is tried again: {Reason} (mostly the disk lacks room, so make some)"
+        "a flush or merge of runs failed, and is tried again: {Reason} (mostly the disk is full, so free up space)"
     )]
     public static partial void RunNotWritten(ILogger logger, string reason);
 
@@ -100,7 +100,7 @@ internal static partial class NodeStorageLog
         1067,
         LogLevel.Warning,
         "the node cannot note how far a log is durable, so damage to its end could go unnoticed after a crash: "
-            + "{Reason} (writes go on; make room on the disk, or check that file)"
+            + "{Reason} (writes go on; free up space on the disk, or check that file)"
     )]
     public static partial void SlotNotWritten(ILogger logger, string reason);
 

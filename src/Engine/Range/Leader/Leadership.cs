@@ -358,6 +358,6 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             ErrorCode.Unavailable,
             Log is { IsFillingQuorum: true }
                 ? $"range {Range}: a replica that its majority needs is still catching up"
-                : $"range {Range}: fewer than a majority of its replicas answer"
+                : $"range {Range}: fewer than a majority of its replicas respond"
         );
 }

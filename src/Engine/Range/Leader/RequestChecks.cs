@@ -232,7 +232,7 @@ internal sealed class RequestChecks(Leadership leadership)
             );
         return stamp.Answer.Length > TransactionLimits.MaxIdempotencyAnswerBytes
             ? RangeFailures.Invalid(
-                $"the stored answer has {stamp.Answer.Length} bytes; "
+                $"the stored response has {stamp.Answer.Length} bytes; "
                     + $"the limit is {TransactionLimits.MaxIdempotencyAnswerBytes}"
             )
             : null;

@@ -489,7 +489,7 @@ internal sealed class TransactionParticipant(
             {
                 return TransactResult.Failed(
                     RangeFailures.TooLarge(
-                        "the answer is too large to be stored with the idempotency key; "
+                        "the response is too large to be stored with the idempotency key; "
                             + $"the limit is {TransactionLimits.MaxIdempotencyAnswerBytes} bytes"
                     )
                 );

@@ -94,7 +94,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
             ? RangeFailures.TryAgain(
                 ErrorCode.RegionUnreachable,
                 $"transaction {transaction.Id} holds this key until range {transaction.Participants[0]} decides it, "
-                    + $"and no node of region {region} answers"
+                    + $"and no node of region {region} responds"
             )
             : null;
 

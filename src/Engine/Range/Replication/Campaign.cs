@@ -104,7 +104,7 @@ internal sealed class Campaign(
                     .Where(answer => answer.LeaseRemaining > TimeSpan.Zero)
                     .Select(answer => answer.LeaseRemaining)
                     .ToList();
-                hint = waits.Count > 0 ? "another leader's lease is running" : "too few replicas answer";
+                hint = waits.Count > 0 ? "another leader's lease is running" : "too few replicas respond";
                 var leading =
                     own.Outcome == PromiseOutcome.LeaseRunning && acceptor.LeaderNode != candidate.Node
                         ? acceptor.LeaderNode

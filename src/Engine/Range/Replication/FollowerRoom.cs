@@ -83,7 +83,7 @@ internal sealed class FollowerRoom(
             .FirstOrDefault(peer => peer is { IsDiskFull: true });
         return full is null || Quorum.IsReached(voters(), TakesRecords)
             ? null
-            : $"too few of its replicas have room; node {full.Replica.Node}: {full.Detail}";
+            : $"too few of its replicas have free space; node {full.Replica.Node}: {full.Detail}";
     }
 
     private bool TakesRecords(Guid id) =>

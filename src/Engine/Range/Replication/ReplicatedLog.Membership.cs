@@ -167,7 +167,7 @@ internal sealed partial class ReplicatedLog
                 // Voters may have lost their disks during the copy. A joint configuration that cannot commit would
                 // need more replicas back than the old one.
                 if (!ReplicationFaults.TrustOldAnswers && !await ConfirmAsync())
-                    return Failure.NotApplied(ErrorCode.Unavailable, "no quorum of the present voters answers");
+                    return Failure.NotApplied(ErrorCode.Unavailable, "no quorum of the present voters responds");
                 if (await ProposeAsync(new RangeConfiguration(voters, old.Voters), timeout, enqueue) is { } failure)
                     return failure;
             }
@@ -251,7 +251,7 @@ internal sealed partial class ReplicatedLog
                 ? null
                 : Failure.NotApplied(
                     ErrorCode.Unavailable,
-                    $"the configuration {configuration} found no room on the disk"
+                    $"the configuration {configuration} found no free space on the disk"
                 );
 
         // After a full disk other records get the LSNs of refused ones: a committed LSN does not mean that this record

@@ -105,7 +105,7 @@ internal sealed class IdempotencyMemory
             return null;
         RangeInstruments.RefusedKeys.Add(1);
         var detail =
-            $"there is no room for another idempotency key: those of the last {terms.Guarantee.TotalSeconds:0.###} s "
+            $"there is no space for another idempotency key: those of the last {terms.Guarantee.TotalSeconds:0.###} s "
             + $"from clients with these scopes take {used} of the range's {terms.RoomBytes} bytes; "
             + "send fewer, give them a shorter lifetime, or raise IdempotencyMegabytes";
         return Failure.NotApplied(ErrorCode.Overloaded, detail) with { RetryAfter = TimeSpan.FromSeconds(1) };

@@ -32,14 +32,14 @@ internal static class RangeInstruments
     public static readonly Counter<long> RefusedKeys = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.idempotency.refused",
         "{request}",
-        "Requests that got 429 because there was no room for their idempotency key."
+        "Requests that got 429 because there was no space for their idempotency key."
     );
 
     /// <summary>Counted by every replica.</summary>
     public static readonly Counter<long> DroppedAnswers = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.idempotency.dropped",
         "{answer}",
-        "Stored answers that were dropped to save memory, while their idempotency key is still recognized. Each "
+        "Stored responses that were dropped to save memory, while their idempotency key is still recognized. Each "
             + "replica counts its own."
     );
 
@@ -48,6 +48,6 @@ internal static class RangeInstruments
         "graindb.idempotency.forgotten",
         "{key}",
         "Idempotency keys that had no guarantee, and were forgotten for lack of memory. Each replica counts its "
-            + "own. If this rises, a repeated request can take effect twice."
+            + "own. If this rises, a retried request can take effect twice."
     );
 }

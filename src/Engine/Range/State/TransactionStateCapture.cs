@@ -160,7 +160,7 @@ internal sealed class TransactionStateCapture(
                 case RoomSection:
                     into.Idempotency.RoomBytes = input.UInt64() is var room and <= uint.MaxValue
                         ? (long)room
-                        : throw input.Bad("the room for idempotency records is too large");
+                        : throw input.Bad("the space for idempotency records is too large");
                     break;
                 case ResultsSection:
                     into.Idempotency.Restore(KeptResult.Read(input));

@@ -199,7 +199,7 @@ internal sealed class DistributedCommit
         _context.UnreachableRegionOf(range) is { } region
             ? Failure.NotApplied(
                 ErrorCode.RegionUnreachable,
-                $"the transaction needs range {range}, and no node of region {region} answers"
+                $"the transaction needs range {range}, and no node of region {region} responds"
             )
             : null;
 

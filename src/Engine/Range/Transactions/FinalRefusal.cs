@@ -35,7 +35,7 @@ internal sealed class FinalRefusal(
     private static Failure WithoutDetails =>
         Failure.NotApplied(
             ErrorCode.IdempotencyMismatch,
-            "the idempotency key has been used for a refusal of this request, and there was no room to store why"
+            "the idempotency key has been used for a refusal of this request, and there was no space to store why"
         ) with
         {
             IsFinal = true,

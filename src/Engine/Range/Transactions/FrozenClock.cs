@@ -19,7 +19,7 @@ internal static class FrozenClock
     private static async ValueTask<Failure?> AskAsync(CoordinatorContext context, CancellationToken cancellationToken)
     {
         if (await context.ReadPresent!().WaitAsync(cancellationToken) is not { } present)
-            return Unavailable("too few other nodes have answered");
+            return Unavailable("too few other nodes have responded");
         var budget = context.Budget(PresentSnapshot.FollowTimeout);
         while (!context.Clock.TryReceive(present))
         {

@@ -82,7 +82,7 @@ internal static class IdempotencyLookup
                 continue;
 
             // With this outcome clients ask again.
-            var detail = $"the request took effect at {stored.Version}; repeat it for its answer: {failure.Detail}";
+            var detail = $"the request took effect at {stored.Version}; retry it for its response: {failure.Detail}";
             return TransactResult.Failed(
                 Failure.Unknown(ErrorCode.OutcomeUnknown, detail) with
                 {

@@ -298,7 +298,7 @@ internal sealed class OneRequestTransaction
     private static Failure AnswerTooLarge =>
         Failure.NotApplied(
             ErrorCode.TransactionTooLarge,
-            "the answer is too large to be stored with the idempotency key; "
+            "the response is too large to be stored with the idempotency key; "
                 + $"the limit is {TransactionLimits.MaxIdempotencyAnswerBytes} bytes"
         );
 

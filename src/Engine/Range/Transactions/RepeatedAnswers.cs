@@ -14,7 +14,7 @@ internal static class RepeatedAnswers
             return TransactResult.Failed(Dropped(record));
         if (TransactAnswer.Decode(record.Answer) is not { } stored)
         {
-            var detail = $"the request took effect at {record.Version}, but its answer is unreadable";
+            var detail = $"the request took effect at {record.Version}, but its response is unreadable";
             return TransactResult.Failed(new Failure(ErrorCode.Internal, Outcome.Applied, detail));
         }
 
@@ -31,7 +31,7 @@ internal static class RepeatedAnswers
         new(
             ErrorCode.IdempotencyAnswerDropped,
             Outcome.Applied,
-            $"the request took effect at {record.Version}, and its answer was dropped for lack of room"
+            $"the request took effect at {record.Version}, and its response was dropped for lack of space"
         );
 
     /// <summary>The answer of a committed transaction whose results cannot be found again.</summary>

@@ -11,7 +11,7 @@ internal static class TransactionInstruments
     public static readonly Histogram<double> Duration = ProcessMeter.Meter.CreateHistogram<double>(
         "graindb.txn.duration",
         "s",
-        "Time from the request to commit to its answer, by `outcome`.",
+        "Time from the request to commit to its response, by `outcome`.",
         advice: new()
         {
             HistogramBucketBoundaries =
@@ -38,7 +38,7 @@ internal static class TransactionInstruments
     public static readonly Counter<long> Conflicts = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.txn.conflicts",
         "{transaction}",
-        "Transactions that were answered with a conflict, by `reason`."
+        "Transactions that ended with a conflict, by `reason`."
     );
 
     public static readonly Counter<long> Claims = ProcessMeter.Meter.CreateCounter<long>(

@@ -250,7 +250,7 @@ internal sealed class KeyspaceTransfer(
             ? BackupFailures.Of(
                 ErrorCode.Unavailable,
                 $"partition {range.Id} of keyspace '{range.Keyspace}': "
-                    + "a replica does not answer, and a restore of everything needs all nodes"
+                    + "a replica does not respond, and a restore of everything needs all nodes"
             )
             : NoQuorum(range);
 
@@ -303,7 +303,7 @@ internal sealed class KeyspaceTransfer(
         BackupFailures.Of(
             ErrorCode.Unavailable,
             $"partition {range.Id} of keyspace '{range.Keyspace}': "
-                + "fewer than a majority of its replicas answer in some region"
+                + "fewer than a majority of its replicas respond in some region"
         );
 
     private static GrainDbException Deleted(string keyspace) =>

@@ -201,7 +201,7 @@ internal sealed class RestoreSteps(
                         nodes.RefreshViewAsync(node.Name),
                         Failure.NotApplied(
                             ErrorCode.Unavailable,
-                            $"node {node.Name} does not answer, and a restore of everything needs all nodes"
+                            $"node {node.Name} does not respond, and a restore of everything needs all nodes"
                         )
                     )
                 )

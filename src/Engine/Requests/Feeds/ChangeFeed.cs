@@ -100,7 +100,9 @@ internal sealed class ChangeFeed(
         }
         catch (TimeoutException)
         {
-            throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the catalog did not answer in time"));
+            throw new GrainDbException(
+                Failure.NotApplied(ErrorCode.Unavailable, "the catalog did not respond in time")
+            );
         }
     }
 

@@ -128,7 +128,10 @@ internal sealed class ReadRouting(
         return TResult.Failed(
             why.Code is ErrorCode.SnapshotTooOld or ErrorCode.InvalidRequest
                 ? why
-                : Failure.NotApplied(ErrorCode.RegionUnreachable, $"no node of region {home} answers, and {why.Detail}")
+                : Failure.NotApplied(
+                    ErrorCode.RegionUnreachable,
+                    $"no node of region {home} responds, and {why.Detail}"
+                )
         );
     }
 
@@ -148,7 +151,7 @@ internal sealed class ReadRouting(
         }
         catch (TimeoutException)
         {
-            return new(Unavailable($"the replica of range {range.Id} did not answer in time"), WasSlow: true);
+            return new(Unavailable($"the replica of range {range.Id} did not respond in time"), WasSlow: true);
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {

@@ -73,7 +73,7 @@ internal sealed class UniqueBarrier(INodes nodes, RangeRouter router, HybridLogi
     {
         var silent = Failure.NotApplied(
             ErrorCode.Unavailable,
-            $"node {node} does not answer, and must know a unique rule before that is verified"
+            $"node {node} does not respond, and must know a unique rule before that is verified"
         );
         try
         {

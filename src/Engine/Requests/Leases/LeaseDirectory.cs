@@ -23,7 +23,7 @@ internal sealed class LeaseDirectory(ILeaseRanges ranges, CatalogCache catalog, 
         var budget = new TimeBudget(time, timeout);
         await catalog.TryRefreshAsync(timeout / 4, cancellationToken);
         var snapshot = catalog.Current
-            ?? throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the catalog does not answer"));
+            ?? throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the catalog does not respond"));
         var keyspaces = snapshot
             .KeyspaceRows.Where(row => row.State == KeyspaceState.Active)
             .Select(row => row.Keyspace.Name)

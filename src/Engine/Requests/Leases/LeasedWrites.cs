@@ -240,7 +240,7 @@ internal sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> key
         var writes = lease.Removal(list.Head, left);
         var result = await ranges.WriteAsync(lease.Keyspace, writes, idempotency: null, budget, cancellationToken);
         return result.Failure is { Code: not ErrorCode.VersionMismatch } unwritten
-            ? Failure.NotApplied(ErrorCode.Unavailable, $"no room could be made in the lease: {unwritten.Detail}")
+            ? Failure.NotApplied(ErrorCode.Unavailable, $"no space could be freed in the lease: {unwritten.Detail}")
             : null;
     }
 

@@ -191,6 +191,6 @@ internal sealed class Coordinators(
         Failure.NotApplied(
             ErrorCode.InvalidRequest,
             $"the session has seen {seen}, which is too far ahead of this node's clock; "
-                + "use a token from an answer of this database, or leave it out"
+                + "use a token from a response of this database, or leave it out"
         );
 }

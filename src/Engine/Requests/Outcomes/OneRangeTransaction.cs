@@ -24,7 +24,7 @@ internal sealed class OneRangeTransaction(
     TimeBudget budget
 )
 {
-    private const string Late = "was not answered in time";
+    private const string Late = "got no response in time";
 
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(250));
 
@@ -131,7 +131,7 @@ internal sealed class OneRangeTransaction(
         if (result.Failure is { Outcome: Outcome.Unknown })
             return State.InDoubt;
         if (context.UnreachableRegionOf(_doubted) is { } region)
-            return Answer(GiveUp($"may be committed, and no node of region {region} answers"));
+            return Answer(GiveUp($"may be committed, and no node of region {region} responds"));
         if (result.Failure is { } failure && MayRetrySucceed(failure))
             return State.InDoubt;
         var isExpired = result.Failure is { Code: ErrorCode.TransactionExpired };

@@ -65,7 +65,7 @@ internal sealed class TransactionOutcomes(
             // An earlier request may have committed it.
             return CommitResult.Failed(WriteFence.Doubt with { Transaction = transaction });
         var budget = new TimeBudget(time, timeout);
-        var unanswered = UnknownOf(transaction, "the transaction's node did not answer in time; it may be committed");
+        var unanswered = UnknownOf(transaction, "the transaction's node did not respond in time; it may be committed");
         while (true)
         {
             var call = coordinators.AskAsync<CommitResult>(commit, budget, cancellationToken);
@@ -105,7 +105,7 @@ internal sealed class TransactionOutcomes(
     )
     {
         var budget = new TimeBudget(time, timeout);
-        var unanswered = UnknownOf(transaction, "the transaction's node did not answer in time");
+        var unanswered = UnknownOf(transaction, "the transaction's node did not respond in time");
         while (true)
         {
             var call = coordinators.AskAsync<Failure?>(
@@ -143,7 +143,7 @@ internal sealed class TransactionOutcomes(
     {
         var transaction = read.Transaction;
         var call = coordinators.AskAsync<T>(read, new(time, timeout), cancellationToken);
-        var unanswered = Failure.NotApplied(ErrorCode.Unavailable, "the transaction's node did not answer in time");
+        var unanswered = Failure.NotApplied(ErrorCode.Unavailable, "the transaction's node did not respond in time");
         var result = await AnswerOfAsync(transaction, call, unanswered, ifSilent: unanswered);
         return IsExpired(transaction, result.Failure) ? T.Failed(Over(transaction)) : result;
     }
@@ -159,7 +159,7 @@ internal sealed class TransactionOutcomes(
         var call = coordinators.AskAsync<T>(write, budget, cancellationToken);
         var unanswered = UnknownOf(
             transaction,
-            "the transaction's node did not answer in time; the write may have been taken"
+            "the transaction's node did not respond in time; the write may have been taken"
         );
         var result = await AnswerOfAsync(transaction, call, unanswered, ifSilent: unanswered);
         var isOver = result?.Failure is { Code: ErrorCode.OutcomeUnknown }
@@ -214,7 +214,7 @@ internal sealed class TransactionOutcomes(
         var what = commit.Sagas is null ? "unchangedSince" : "a change of a saga in a transaction";
         return Failure.NotApplied(
             ErrorCode.InvalidRequest,
-            $"{what} needs all nodes to run 0.8.0 or later; a begin answers takesRead when they do"
+            $"{what} needs all nodes to run 0.8.0 or later; a begin returns takesRead when they do"
         );
     }
 
@@ -222,7 +222,7 @@ internal sealed class TransactionOutcomes(
     /// A commit or a rollback gives up a transaction whose node is silent, like one whose node is gone.
     /// </summary>
     private static Failure Lost(TransactionId transaction) =>
-        Failure.NotApplied(ErrorCode.TransactionNotFound, $"no node that answers has transaction {transaction}");
+        Failure.NotApplied(ErrorCode.TransactionNotFound, $"no node that responds has transaction {transaction}");
 
     private static Failure NodeIsGone(TransactionId transaction) =>
         UnknownOf(transaction, "the transaction's node is gone; whether it had been committed is not known yet");

@@ -210,7 +210,7 @@ internal sealed class Participant(SystemTransactions transactions, TimeProvider 
             }
 
             if (budget.IsOver)
-                return OutOfTime(isUnknown, $"{keyspace.Name} did not answer within {call.Timeout.TotalSeconds} s");
+                return OutOfTime(isUnknown, $"{keyspace.Name} did not respond within {call.Timeout.TotalSeconds} s");
             var asked = decision is null ? toRead : all;
             var result = await transactions.TransactAsync(
                 new TransactRequest

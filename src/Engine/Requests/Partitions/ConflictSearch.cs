@@ -115,7 +115,7 @@ internal sealed class ConflictSearch(
         );
         return Array.TrueForAll(replies, reply => reply is null)
             ? ConflictDismissal.Failed(
-                Failure.Unknown(ErrorCode.OutcomeUnknown, "no replica of the key answered in time")
+                Failure.Unknown(ErrorCode.OutcomeUnknown, "no replica of the key responded in time")
             )
             : new()
             {

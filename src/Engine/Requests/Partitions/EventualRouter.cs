@@ -139,7 +139,7 @@ internal sealed class EventualRouter(
         );
         return asked.Contains(true)
             ? null
-            : Failure.NotApplied(ErrorCode.Unavailable, $"no replica of range {partition} answered");
+            : Failure.NotApplied(ErrorCode.Unavailable, $"no replica of range {partition} responded");
     }
 
     /// <exception cref="GrainDbException">The keyspace does not exist, or is strong.</exception>
@@ -262,7 +262,7 @@ internal sealed class EventualRouter(
         {
             return T.Failed(
                 request.Write is null || EventualFaults.MintTwice
-                    ? Failure.NotApplied(ErrorCode.Unavailable, $"node {node} did not answer the read in time")
+                    ? Failure.NotApplied(ErrorCode.Unavailable, $"node {node} did not respond to the read in time")
                     : nodes.ToFailure(exception, WriteForwarding.Unanswered(node))!
             );
         }

@@ -79,7 +79,7 @@ internal sealed class PartitionReader(
                     Failure.NotApplied(
                         ErrorCode.Unavailable,
                         $"too few replicas of partition {id} of keyspace '{partition.Keyspace.Name}' "
-                            + "answered for this level"
+                            + "responded for this level"
                     )
                 );
             await catalog.TryRefreshAsync(budget.AtMost(RefreshTimeout), time, cancellationToken);

@@ -74,7 +74,7 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
             return new(round.Progress) { Later = round.Later, EarlyPage = ExtendsEarlier(round) ? earlyPage : null };
 
         if (round is null)
-            return new(IndexProgress.Failed(index.NotReady("its indexer does not answer in time")));
+            return new(IndexProgress.Failed(index.NotReady("its indexer does not respond in time")));
         var (present, progress, later, _) = round;
         present = Timestamp.Later(present, consistency.Seen);
 

@@ -98,7 +98,7 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
             isLate = !advanced.IsCompleted || budget.IsOver;
         }
 
-        return IndexProgress.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the indexer cannot answer now"));
+        return IndexProgress.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the indexer cannot respond now"));
     }
 
     /// <summary>Sends those who wait on to the next indexer.</summary>

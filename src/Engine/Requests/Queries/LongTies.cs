@@ -112,9 +112,9 @@ internal sealed class LongTies(ParsedQuery query, Func<QueryPosition, int, Task<
     private static Failure TooLarge(ScanItem row) =>
         Failure.NotApplied(
             ErrorCode.RequestTooLarge,
-            $"The order cannot place the key {ErrorText.Quote(row.Key.Span)}, because the values whose sorted text has "
-                + $"the same first {QueryLimits.EntryFieldLength} bytes are more than {QueryLimits.MaxTiedBytes >> 20} "
-                + "MiB. Sort by a property that has the part which tells them apart."
+            $"The order cannot place the key {ErrorText.Quote(row.Key.Span)}, because the values whose sorted string "
+                + $"has the same first {QueryLimits.EntryFieldLength} bytes are more than "
+                + $"{QueryLimits.MaxTiedBytes >> 20} MiB. Sort by a property that has the part which tells them apart."
         );
 
     private Row ToRow(ScanItem item)

@@ -194,6 +194,6 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
             ? context.Catalog.Current!
             : throw new GrainDbException(
                 context.Catalog.CutOffFailure
-                    ?? Failure.NotApplied(ErrorCode.Unavailable, "the catalog did not answer in time")
+                    ?? Failure.NotApplied(ErrorCode.Unavailable, "the catalog did not respond in time")
             );
 }

@@ -72,7 +72,7 @@ internal sealed class PlannedFailover(
             )
                 throw Failed(
                     ErrorCode.RegionUnreachable,
-                    $"no node of region {silent} answers, and a planned failover needs both regions"
+                    $"no node of region {silent} responds, and a planned failover needs both regions"
                 );
             var rows = changed
                 .Select(row => MetaChange.Put(row, KeyspaceState.Active))

@@ -141,8 +141,8 @@ internal sealed class MemoryGuard(string node, long budgetBytes)
     /// <summary>The refusal of a request because other nodes are full.</summary>
     internal static Failure RefusalForPeers(string what, IEnumerable<string> nodes) =>
         Refusal(
-            $"too few replicas of {what} have room: the memory of {string.Join(" and ", nodes)} is full; "
-                + $"make room on their disks if those are full too, or {Remedies}"
+            $"too few replicas of {what} have free space: the memory of {string.Join(" and ", nodes)} is full; "
+                + $"free up space on their disks if those are full too, or {Remedies}"
         );
 
     internal static Failure Refusal(string detail) =>
@@ -175,7 +175,7 @@ internal sealed class MemoryGuard(string node, long budgetBytes)
         + (_isHeapFull ? ", and the process is near its limit" : "")
         + (
             FlushRefusal is { } refusal
-                ? $", and cannot be flushed ({refusal}); make room on the disk"
+                ? $", and cannot be flushed ({refusal}); free up space on the disk"
                 : $"; {Remedies}"
         );
 

@@ -30,7 +30,7 @@ internal static class IdempotencyCodec
         var length = input.Int32();
         if (length > TransactionLimits.MaxIdempotencyAnswerBytes)
             throw new InvalidDataException(
-                $"the answer of an idempotent request has {length} bytes; "
+                $"the response of an idempotent request has {length} bytes; "
                     + $"the limit is {TransactionLimits.MaxIdempotencyAnswerBytes}"
             );
         return new(Encoding.ASCII.GetString(key), hash, input.Bytes(length));

@@ -56,7 +56,7 @@ internal sealed partial class LayerStack
         var fits = bytes <= directory.Room.ForFlush(freedBytes);
         directory.Room.NoteFlush(lackingBytes: fits ? 0 : bytes);
         if (!fits)
-            throw new DiskFullException(directory.Path, $"there is no room for a run of {bytes} bytes");
+            throw new DiskFullException(directory.Path, $"there is no free space for a run of {bytes} bytes");
 
         using var writer = new RunWriter(directory);
         images.ForEach(writer.Copy);

@@ -123,7 +123,10 @@ internal sealed partial class LayerStack(RunDirectory directory, RunManifest man
 
         directory.Room.NoteFlush(lackingBytes: _refusedFlush?.NeededBytes ?? 0);
         if (_refusedFlush is { } refused)
-            throw new DiskFullException(directory.Path, $"there is no room for a run of {refused.NeededBytes} bytes");
+            throw new DiskFullException(
+                directory.Path,
+                $"there is no free space for a run of {refused.NeededBytes} bytes"
+            );
     }
 
     /// <summary>The node has begun another round of merges. Takes the gate.</summary>

@@ -137,7 +137,7 @@ internal static partial class MemoryWatchLog
     [LoggerMessage(
         1142,
         LogLevel.Error,
-        "{Count} allocations failed, so answers or log entries may be missing; give the node more memory"
+        "{Count} allocations failed, so responses or log entries may be missing; give the node more memory"
     )]
     public static partial void Swallowed(ILogger logger, long count);
 }

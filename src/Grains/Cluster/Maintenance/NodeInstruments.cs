@@ -92,7 +92,7 @@ internal sealed class NodeInstruments(
                     : 0,
             "s",
             "Age of the oldest idempotency key of the fullest replica on this node, and so how far back it "
-                + "recognizes a repeated request."
+                + "recognizes a retried request."
         );
         meter.CreateObservableGauge(
             "graindb.watch.streams",

@@ -74,7 +74,7 @@ internal sealed partial class ClusterView
         return new CopyVerdicts(
             members
                 .Select(name =>
-                    reports[name] is null || health.View[name].IsSilent ? $"node {name} does not answer"
+                    reports[name] is null || health.View[name].IsSilent ? $"node {name} does not respond"
                     : health.View.CanLead(name) ? null
                     : $"node {name} is stopping, or its clock is off"
                 )

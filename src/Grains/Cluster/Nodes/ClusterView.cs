@@ -346,7 +346,7 @@ internal sealed partial class ClusterView(
             }
             catch (Exception) when (!cancellationToken.IsCancellationRequested)
             {
-                return Unchecked("the node does not answer");
+                return Unchecked("the node does not respond");
             }
 
             ReplicaProblem[] Unchecked(string why) =>
@@ -471,7 +471,7 @@ internal sealed partial class ClusterView(
         }
     }
 
-    private static Failure Unanswered => Failure.Unknown(ErrorCode.OutcomeUnknown, "the range did not answer in time");
+    private static Failure Unanswered => Failure.Unknown(ErrorCode.OutcomeUnknown, "the range did not respond in time");
 
     private static KeyspaceFamily FamilyOf(CatalogSnapshot snapshot, RangeDescriptor range) =>
         snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Family ?? KeyspaceFamily.Strong;

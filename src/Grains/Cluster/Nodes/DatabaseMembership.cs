@@ -87,7 +87,7 @@ internal sealed class DatabaseMembership(
             notReady =
                 await cutOff.IsReadyAsync().WaitAsync(stopping) ? null
                 : exception is GrainDbException ? exception.AsDetail()
-                : $"the catalog does not answer: {exception.WithCauses()}";
+                : $"the catalog does not respond: {exception.WithCauses()}";
         }
 
         notReady ??= live.IsConnecting ? "connecting to the other regions" : null;

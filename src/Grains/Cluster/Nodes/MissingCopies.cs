@@ -48,7 +48,7 @@ internal static class MissingCopies
         && VotersOf(status).Any(voter => voter.Node == node)
         && VotersOf(status).FirstOrDefault(voter => voter.State == ReplicaState.Unreachable && isLive(voter.Node))
             is { } silent
-            ? $"node {silent.Node} does not answer, and may lead {NameOf(status)}"
+            ? $"node {silent.Node} does not respond, and may lead {NameOf(status)}"
             : null;
 
     private static IEnumerable<(ReplicaStatus Voter, string Text)> Problems(RangeStatus status, RangeReports together)

@@ -175,7 +175,7 @@ internal static class RangeStatusBuilder
                 ReplicaState.Unreachable,
                 default,
                 0,
-                "the node does not answer"
+                "the node does not respond"
             );
 
         // A follower may have more records than the leader, from a former leader. It does not lag.

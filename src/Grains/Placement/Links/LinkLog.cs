@@ -8,12 +8,12 @@ internal static partial class LinkLog
     [LoggerMessage(
         2500,
         LogLevel.Warning,
-        "no node of region {Region} answers; requests that need it are refused. Check the link, and run `graindb "
+        "no node of region {Region} responds; requests that need it are refused. Check the link, and run `graindb "
             + "regions`. If the region is lost, see docs/operations/failover.md"
     )]
     public static partial void Unreachable(ILogger logger, string region);
 
-    [LoggerMessage(2501, LogLevel.Information, "region {Region} answers")]
+    [LoggerMessage(2501, LogLevel.Information, "region {Region} responds")]
     public static partial void Reachable(ILogger logger, string region);
 
     [LoggerMessage(2502, LogLevel.Information, "no link to node {Node} in region {Region}: {Reason}")]

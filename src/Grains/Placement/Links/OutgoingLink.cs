@@ -99,7 +99,7 @@ internal sealed class OutgoingLink(
     public void GiveCallsUp()
     {
         foreach (var (_, answer) in _waiting)
-            answer.TrySetException(new TimeoutException($"node {node} in region {region} does not answer"));
+            answer.TrySetException(new TimeoutException($"node {node} in region {region} does not respond"));
     }
 
     /// <summary>Lets time pass: asks for a sign of life, and notices that none comes.</summary>
@@ -146,7 +146,7 @@ internal sealed class OutgoingLink(
         }
         catch (Exception exception)
         {
-            return exception is OperationCanceledException ? "no answer" : exception.WithCauses();
+            return exception is OperationCanceledException ? "no response" : exception.WithCauses();
         }
         finally
         {
@@ -185,7 +185,7 @@ internal sealed class OutgoingLink(
             catch (Exception exception)
             {
                 answer.TrySetException(
-                    new TimeoutException($"the answer of node {node} cannot be read: {exception.WithCauses()}")
+                    new TimeoutException($"the response of node {node} cannot be read: {exception.WithCauses()}")
                 ); // as if none had come
             }
         }
@@ -202,5 +202,5 @@ internal sealed class OutgoingLink(
         remote.Set(node, new RemoteNode(region, answering is null ? null : _silo));
     }
 
-    private PlacementUnavailableException Down() => new($"node {node} in region {region} does not answer");
+    private PlacementUnavailableException Down() => new($"node {node} in region {region} does not respond");
 }

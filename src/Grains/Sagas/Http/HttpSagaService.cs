@@ -145,7 +145,7 @@ internal sealed class HttpSagaService(
             return new SagaCallResult(
                 SagaCallStatus.Unknown,
                 default,
-                $"the connection to {SagaHttpOptions.TargetOf(options.Url)} broke during the answer: "
+                $"the connection to {SagaHttpOptions.TargetOf(options.Url)} broke during the response: "
                     + exception.WithCauses()
             );
         }

@@ -32,7 +32,7 @@ internal static class MembershipServer
         {
             throw new StartRefusedException(
                 $"{Settings.Membership.Option} {membership.Redacted}: "
-                    + $"the server did not answer within {within.TotalSeconds} s",
+                    + $"the server did not respond within {within.TotalSeconds} s",
                 exception
             );
         }

@@ -305,7 +305,7 @@ public sealed class ReplicatedRangeTests
             )
         );
 
-        Assert.Equal("no quorum of the present voters answers", failure?.Detail);
+        Assert.Equal("no quorum of the present voters responds", failure?.Detail);
         Assert.Equal(end, own.GetFigures().LastLsn);
     }
 }

@@ -19,7 +19,7 @@ internal static partial class DamageLog
     [LoggerMessage(
         1162,
         LogLevel.Warning,
-        "range {Range}: mending its runs failed, and is tried again: {Reason} (if this repeats, remove that cause)"
+        "range {Range}: fixing its runs failed, and is tried again: {Reason} (if this repeats, remove that cause)"
     )]
     public static partial void NotMended(ILogger logger, RangeId range, string reason);
 

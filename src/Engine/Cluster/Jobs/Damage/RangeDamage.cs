@@ -227,7 +227,7 @@ internal sealed class RangeDamage(
         {
             return Failure.Unknown(
                 ErrorCode.OutcomeUnknown,
-                $"node {node} did not answer. A new preview tells what is left ({exception.AsDetail()})"
+                $"node {node} did not respond. A new preview tells what is left ({exception.AsDetail()})"
             );
         }
     }

@@ -175,7 +175,7 @@ internal sealed class ReplicaMending(RangeReplica replica, IReadOnlyList<GapPeer
             }
             catch (Exception exception) when (!OutOfMemory.IsCause(exception))
             {
-                return "it does not answer";
+                return "it does not respond";
             }
 
             if (page.Refusal is { } refusal)

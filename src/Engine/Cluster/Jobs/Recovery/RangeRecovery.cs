@@ -249,7 +249,7 @@ internal sealed class RangeRecovery(
         if (!await catalog.TryRefreshAsync(CatalogTimeout, cancellationToken))
             throw Failed(
                 ErrorCode.Unavailable,
-                "the catalog does not answer. If most of its nodes are lost, stop the others, and first run on one: "
+                "the catalog does not respond. If most of its nodes are lost, stop the others, and first run on one: "
                     + "graindb recover --data DIR --node NAME --lost NODES"
             );
         var unrecorded = view.Current!.Splits.Where(split => !split.IsDivided);
@@ -319,7 +319,7 @@ internal sealed class RangeRecovery(
         return up.Intersect(request.LostNodes).FirstOrDefault() is { } answering
             ? throw Failed(
                 ErrorCode.WouldLoseReplicas,
-                $"node {answering} answers, so it is not lost. Leave it out: it reports missing replicas by itself"
+                $"node {answering} responds, so it is not lost. Leave it out: it reports missing replicas by itself"
             )
             : new(snapshot, request, up.Zip(reports).ToDictionary());
     }

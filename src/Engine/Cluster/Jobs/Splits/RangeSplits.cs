@@ -249,7 +249,7 @@ internal sealed class RangeSplits(
             );
             var silent = Failure.NotApplied(
                 ErrorCode.Unavailable,
-                $"node {replica.Node} does not answer; a range is split when all its replicas are there"
+                $"node {replica.Node} does not respond; a range is split when all its replicas are there"
             );
             var creating = CreateAsync(replica.Node, request, creation);
             await creating.OrDefaultAsync(CatchUpTimeout, time, cancellationToken);
@@ -292,7 +292,7 @@ internal sealed class RangeSplits(
             throw Failed(
                 ErrorCode.Unavailable,
                 $"the disk is full on {string.Join(", ", StepReadiness.FindFull(meta, facts))}; "
-                    + "a range is split when a majority of the catalog's voters have room"
+                    + "a range is split when a majority of the catalog's voters have free space"
             );
     }
 

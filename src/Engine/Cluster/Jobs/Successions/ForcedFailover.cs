@@ -105,7 +105,7 @@ internal sealed class ForcedFailover(
                     .Zip(losses)
                     .Where(answered => answered.Second.NoRoom is not null)
                     .Select(answered =>
-                        $"Successors on node {answered.First.Node} will not serve until it has room: "
+                        $"Successors on node {answered.First.Node} will not serve until it has free space: "
                         + $"{answered.Second.NoRoom}."
                     ),
                 .. torn.Count > FailoverSurveys.MaxTorn
@@ -232,7 +232,7 @@ internal sealed class ForcedFailover(
             throw Failed(
                 plan.Readers.Any() ? ErrorCode.Unavailable : ErrorCode.InvalidRequest,
                 $"none of the {plan.Ranges.Count} ranges in region {request.Region} has a reader that "
-                    + "answers with a complete snapshot, so nothing can be failed over"
+                    + "responds with a complete snapshot, so nothing can be failed over"
             );
         }
 
@@ -277,7 +277,7 @@ internal sealed class ForcedFailover(
         return sources.Any(source => source.Oldest.Add(GcMargin) > upTo)
             ? throw Failed(
                 ErrorCode.PlanOutdated,
-                $"region {request.Region} answers, and may soon collect the versions at {upTo}. "
+                $"region {request.Region} responds, and may soon collect the versions at {upTo}. "
                     + "Ask for a new preview, or stop its nodes"
             )
             : sources;
@@ -287,7 +287,7 @@ internal sealed class ForcedFailover(
         nodes.Health.Up.Any(plan.IsInOldHome)
             ?
             [
-                $"Region {request.Region} answers, and its writes after the timestamp would be lost. "
+                $"Region {request.Region} responds, and its writes after the timestamp would be lost. "
                     + "A planned failover loses nothing.",
                 $"Until you confirm, {request.Region} goes on committing transactions with other homes. "
                     + "They would be torn, and this preview cannot name them.",

@@ -184,7 +184,7 @@ internal sealed class RunDirectory : IDisposable
     public void EnsureRoom(long bytes)
     {
         if (!HasRoom(bytes))
-            throw new DiskFullException(Path, "there is no room for a run");
+            throw new DiskFullException(Path, "there is no free space for a run");
     }
 
     public bool HasRoom(long bytes) => Room.Measure().WithReserve >= bytes;

@@ -125,7 +125,7 @@ internal sealed class RunMerge(LayerStack stack, Layers replaced, RunFile? file,
                 continue;
             _lookedAt = writer.Bytes;
             if (Directory.Room.Measure().Spare < step)
-                throw new DiskFullException(Directory.Path, "others have taken the room of a merge");
+                throw new DiskFullException(Directory.Path, "others have taken the space that a merge needs");
         }
 
         var written = writer.EndRun();
