@@ -8,6 +8,10 @@ namespace GrainDb.Engine.Sagas;
 /// The state of a saga, computed from its log. Immutable: <see cref="Apply(SagaEvent)"/> returns the next state.
 /// Activations that have read the same rows have the same state.
 /// </summary>
+/// <remarks>
+/// A timer has no row. Its end follows from the time of the row that ended the step before it, so it costs no write,
+/// and every node computes the same time.
+/// </remarks>
 internal sealed record SagaState
 {
     private const string FailoverReason =

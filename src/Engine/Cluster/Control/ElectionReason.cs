@@ -1,6 +1,10 @@
 namespace GrainDb.Engine.Control;
 
 /// <summary>Why a node campaigns. The names appear in logs 1302 and 1304, and travel between nodes.</summary>
+/// <remarks>
+/// It travels in Orleans' request context, because a new grain method for it would need a second way for released
+/// nodes.
+/// </remarks>
 internal enum ElectionReason
 {
     /// <summary>A request found no leader.</summary>

@@ -8,6 +8,9 @@ namespace GrainDb.Engine.Keys;
 /// then only reports who has it. The node that acknowledges the write judges that report, so that the rule also holds
 /// under a leader of 0.7.0. Pure.
 /// </summary>
+/// <remarks>
+/// If a later leader has committed the write, the report lists no replica.
+/// </remarks>
 internal static class WriteLevels
 {
     /// <summary>Returns the result, or a failure if too few replicas have the committed write.</summary>

@@ -11,6 +11,9 @@ namespace GrainDb.Engine.Participants;
 /// registration. A row is never deleted, and never changes its kind: a running saga would repeat the effect that the
 /// other kind has had, or find nothing to undo. Pure.
 /// </summary>
+/// <remarks>
+/// A restore to an earlier moment keeps all these rows, as it keeps all definitions.
+/// </remarks>
 internal sealed record ActionRow(string? Compensation, bool Transactional)
 {
     public const int MaxPerService = 1_000;

@@ -13,6 +13,9 @@ namespace GrainDb.Engine.Mvcc;
 /// </para>
 /// Pure. The store's owner synchronizes.
 /// </summary>
+/// <remarks>
+/// A scan within a one-request transaction skips nothing on a replica with runs.
+/// </remarks>
 /// <param name="minKeys">Fewer dead keys in a row cost less to step over than to remember.</param>
 /// <param name="maxIntervals">The most intervals that a scan leaves. Writes can then divide each one once.</param>
 internal sealed class EmptyIntervals(int minKeys, int maxIntervals)
