@@ -30,6 +30,10 @@ internal enum BatchFrameKind : uint
 /// acknowledged bytes. A valid record after damage proves nothing, because it may belong to the same unfinished append.
 /// The salt ties a frame to its segment, so that bytes of another log or of a user's value never pass for a frame.
 /// </summary>
+/// <remarks>
+/// A flag inside the records would not do: records travel between nodes as they are, and a follower batches them
+/// differently.
+/// </remarks>
 internal readonly record struct BatchFrame(BatchFrameKind Kind, Lsn FirstLsn, int Records, int RecordBytes)
 {
     public const int Bytes = 24;

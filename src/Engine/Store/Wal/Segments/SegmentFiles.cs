@@ -4,6 +4,10 @@ using GrainDb.Interfaces.Values;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>Creates, reads and repairs segment files. Every change is durable when the call returns.</summary>
+/// <remarks>
+/// Segments are deleted, and not used again, so that the space behind the last frame always reads as zeros. Filling
+/// them with zeros beforehand would make each sync quicker, but would write everything twice.
+/// </remarks>
 internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, WalOptions options)
 {
     /// <summary>Larger than the largest segment, which is one with a single batch of the largest size.</summary>
