@@ -26,6 +26,7 @@ internal sealed class Transport : IDisposable
     private readonly TimeProvider _time;
     private readonly DatabaseClock _clock;
     private readonly CallQueues _queues;
+    private readonly RetryBudget _retries;
 
     /// <summary>Never disposed, because calls still look at its token afterwards. It has no timer.</summary>
     private readonly CancellationTokenSource _disposed = new();
@@ -45,6 +46,7 @@ internal sealed class Transport : IDisposable
         _time = time;
         _clock = new(time);
         _queues = new(time);
+        _retries = new(time);
         Timeout = options.Timeout;
     }
 
@@ -206,6 +208,8 @@ internal sealed class Transport : IDisposable
             if (call.IsWrite)
                 _clock.NoteCommit(answer);
             range?.Learn(answer, call.KeyRole);
+            if (attempts > 1)
+                _retries.NoteEnd(answer.Failure);
             if (answer.Failure is not { } failure)
                 return answer;
             if (call.IsOptional || !RetryRules.MayRepeat(failure, call.IsInTransaction))
@@ -227,7 +231,11 @@ internal sealed class Transport : IDisposable
             if (Endings.Of(failure.Code) == Ending.Inconclusive)
                 CallQueues.Leave(call, answer);
             if (mayWait && pause > TimeSpan.Zero)
-                await PauseAsync(pause, cancellationToken);
+            {
+                do await PauseAsync(pause, cancellationToken);
+                while (!_retries.MayRetry(failure, pause, Timeout - _time.GetElapsedTime(began), Timeout));
+            }
+
             left = Timeout - _time.GetElapsedTime(began);
             if (mayWait && left > TimeSpan.Zero)
                 left = await EnterAsync(call, began, left, cancellationToken);

@@ -31,6 +31,7 @@ internal readonly record struct NodeCall(
 /// </summary>
 internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
 {
+    private readonly RetryBudget _retries = new(TimeProvider.System);
     private volatile Failure? _refusal;
 
     public TimeSpan Timeout => timeout;
@@ -149,7 +150,10 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
             try
             {
                 var running = attempt(left);
-                return running.IsCompleted ? await running : await ApartAsync(running.AsTask());
+                var result = running.IsCompleted ? await running : await ApartAsync(running.AsTask());
+                if (failures > 0)
+                    _retries.NoteEnd(failure: null);
+                return result;
             }
             catch (NodeException exception)
             {
@@ -158,12 +162,19 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
 
             // An attempt with hardly any time would only hide this failure behind its own.
             var pause = failure.RetryAfter + Backoff.After(failures);
-            left = timeout - TimeSpan.FromMilliseconds(Environment.TickCount64 - began) - pause;
+            left = Left() - pause;
             if (left < timeout / 10 || !MayRepeat(failure, call))
                 throw new GrainDbException(failure);
             ClientInstruments.CountRetry(call.Operation, call.Keyspace, failure);
             await Task.Delay(pause, cancellationToken);
+            while (MayRepeat(failure, call) && !_retries.MayRetry(failure, pause, Left(), timeout))
+            {
+                left = Left() - pause;
+                await Task.Delay(pause, cancellationToken);
+            }
         }
+
+        TimeSpan Left() => timeout - TimeSpan.FromMilliseconds(Environment.TickCount64 - began);
     }
 
     /// <summary>A silo that stops must not wait for a majority that has stopped before it.</summary>

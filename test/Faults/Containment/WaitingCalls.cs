@@ -29,13 +29,16 @@ internal sealed class WaitingCalls(string who, Func<Task> stuck, Func<Task> soun
         await OfferAsync(sound, 4 * SoundRate, Duration / 4); // compiles the code
         var usual = await OfferAsync(sound, SoundRate, Duration / 4);
         harm?.Invoke();
+        var pausedBefore = GC.GetTotalPauseDuration();
         var waiting = OfferAsync(stuck, StuckRate, Duration);
         var beside = await OfferAsync(sound, SoundRate, Duration);
+        var paused = GC.GetTotalPauseDuration() - pausedBefore;
         var waited = await waiting;
 
         Report.Say(
             $"{who}: p99 {P99(beside):0.0} ms beside {waited.Length} calls that wait, and {P99(usual):0.0} ms "
-                + $"without them: {P99(beside) / P99(usual):0.0} times"
+                + $"without them: {P99(beside) / P99(usual):0.0} times. "
+                + $"The caller's garbage collector has paused it for {paused / Duration:P1} of the time"
         );
         var failures = beside.Select(call => call.Failure).OfType<string>().ToList();
         Assert.True(failures is [], $"{who}: {failures.Count} calls failed:\n{string.Join('\n', failures.Take(5))}");
