@@ -44,6 +44,13 @@ expect "an id that no saga can have" 1x400 "$(order apple 1 "$shop/orders/a+b")"
 expect "its order" 1x404 "$(statuses "$shop/orders/a+b")"
 expect "cancelling a completed order, and confirming a cancelled one" 2x409 \
     "$(statuses -X POST "$shop/orders/1/cancel" "$shop/orders/3/confirm")"
+expect "the id of another saga" 1x409 "$(order apple 1 "$shop/orders/reminder-1")"
+
+expect "an order for an operator to cancel" 1x201 "$(order apple 1 "$shop/orders/stopped")"
+ask --fail --json '{}' "$database/v1/sagas/stopped/cancel" >/dev/null
+ask --fail "$database/v1/sagas/stopped?wait=30s" >/dev/null
+expect "its confirmation" 1x409 "$(statuses -X POST "$shop/orders/stopped/confirm")"
+expect "its end" "1 cancelled,reason:the shop could not accept the order" "$(ends "$shop/orders/stopped")"
 
 ask -X POST "$second/articles/pear?add=7&price=1" >/dev/null
 expect "20 buyers of 7 pears" 20x201 "$(order pear 1 "$shop/orders/p[1-10]" "$second/orders/p[11-20]")"

@@ -60,8 +60,15 @@ internal static class Orders
         var order = (await store.Orders.GetAsync(Store.OrderKey(id), aborted))?.Value;
         if (wait == true && order?.Status is "placed" or "accepted")
         {
-            await db.Sagas.WaitAsync(id, aborted);
+            var saga = await db.Sagas.WaitAsync(id, aborted);
             order = (await store.Orders.GetAsync(Store.OrderKey(id), aborted))?.Value;
+
+            // If the saga has turned back before its first step committed, no undo has told the order.
+            if (saga.Status == "compensated" && order?.Status != "cancelled")
+                order = await db.TransactAsync(
+                    txn => store.SetStatusAsync(txn, id, "cancelled", "the shop could not accept the order"),
+                    cancellationToken: aborted
+                );
         }
         return Show(order);
     }

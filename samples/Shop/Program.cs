@@ -27,6 +27,8 @@ static int StatusOf(Exception exception) =>
     exception switch
     {
         GrainDbException { Code: "invalid_request" } => StatusCodes.Status400BadRequest,
+        GrainDbException { Code: "idempotency_mismatch" or "saga_state_conflict" or "saga_past_pivot" } =>
+            StatusCodes.Status409Conflict,
         GrainDbException => StatusCodes.Status503ServiceUnavailable,
         _ => StatusCodes.Status500InternalServerError,
     };
