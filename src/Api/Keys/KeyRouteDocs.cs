@@ -185,10 +185,7 @@ internal static class KeyRouteDocs
 
     public static IEndpointConventionBuilder WithReadConditions(this IEndpointConventionBuilder builder) =>
         builder
-            .WithHeader(
-                "If-None-Match",
-                "Versions in quotes, or *. Returns 304 if one of them is the key's version."
-            )
+            .WithHeader("If-None-Match", "Versions in quotes, or *. Returns 304 if one of them is the key's version.")
             .WithHeader("If-Match", "Versions in quotes, or *. Returns 412 if none of them is the key's version.")
             .WithAnswer(StatusCodes.Status304NotModified, "If-None-Match has the key's version.")
             .WithResponseHeader(KeyHeaders.ExpiresAt, ExpiresAtText)

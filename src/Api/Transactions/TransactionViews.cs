@@ -11,8 +11,7 @@ namespace GrainDb.Api.Transactions;
 /// <param name="ExpiresAt">When the node rolls it back if it has not ended, RFC 3339.</param>
 internal sealed record OpenTransaction(
     string Id,
-    [property: Description("Its snapshot, which can still move up until the first read returns.")]
-        string ReadTimestamp,
+    [property: Description("Its snapshot, which can still move up until the first read returns.")] string ReadTimestamp,
     [property: Description("When the node rolls it back if it has not ended, RFC 3339.")] string ExpiresAt
 )
 {

@@ -70,7 +70,7 @@ internal static class RetryRules
             throw new GrainDbException(
                 Failure.OutcomeUnknown,
                 Outcome.Unknown,
-                "A check does not hold now, but an earlier attempt had no answer, and may still commit."
+                "A check does not hold now, but an earlier attempt had no response, and may still commit."
             );
     }
 

@@ -491,8 +491,8 @@ internal sealed class Transport : IDisposable
             OperationCanceledException { InnerException: TimeoutException } => Failure.Unreachable(
                 $"{endpoint} does not accept connections."
             ),
-            OperationCanceledException => Failure.Unanswered($"{endpoint} did not answer in time."),
-            _ => Failure.Unanswered($"The connection to {endpoint} broke before the answer: {WithCause(exception)}"),
+            OperationCanceledException => Failure.Unanswered($"{endpoint} did not respond in time."),
+            _ => Failure.Unanswered($"The connection to {endpoint} broke before the response: {WithCause(exception)}"),
         };
 
     /// <summary>The outer message of a failed handshake or a broken connection does not say why.</summary>

@@ -32,7 +32,7 @@ internal sealed class CatalogCache : ICatalog
 
     private static readonly Failure Silent = Failure.NotApplied(
         ErrorCode.Unavailable,
-        "the catalog did not answer in time"
+        "the catalog did not respond in time"
     );
 
     private static readonly WriteCondition NotExists = new(ConditionKind.NotExists, default);

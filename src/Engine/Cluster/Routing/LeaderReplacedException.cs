@@ -7,4 +7,4 @@ namespace GrainDb.Engine.Routing;
 /// had an effect.
 /// </summary>
 internal sealed class LeaderReplacedException(RangeId range)
-    : TimeoutException($"the leader of range {range} did not answer, and another node leads now");
+    : TimeoutException($"the leader of range {range} did not respond, and another node leads now");

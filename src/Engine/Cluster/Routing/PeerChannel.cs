@@ -117,7 +117,7 @@ internal sealed class PeerChannel
                 return await call(leader, request);
             return letter.Kind == LetterKind.Answer
                 ? (T)letter.Body!
-                : throw new TimeoutException($"node {_node} does not answer");
+                : throw new TimeoutException($"node {_node} does not respond");
         }
         finally
         {

@@ -255,7 +255,7 @@ internal sealed partial class RangeRouter(
         catalog.CutOffFailure
         ?? Failure.NotApplied(
             ErrorCode.Unavailable,
-            $"{missing.Detail} in this node's view, which may be outdated, and the catalog does not answer"
+            $"{missing.Detail} in this node's view, which may be outdated, and the catalog does not respond"
         );
 
     private Failure Explain(Failure failure, Func<CatalogSnapshot, IEnumerable<RangeDescriptor?>>? needs) =>
@@ -282,8 +282,11 @@ internal sealed partial class RangeRouter(
             : AttemptEnd.Failed;
         var silent = kind == RequestKind.CatalogWrite ? "the catalog" : "the leader";
         var unanswered = hasEffect
-            ? Failure.Unknown(ErrorCode.OutcomeUnknown, $"{silent} did not answer in time; the write may have happened")
-            : Failure.NotApplied(ErrorCode.Unavailable, $"{silent} did not answer in time");
+            ? Failure.Unknown(
+                ErrorCode.OutcomeUnknown,
+                $"{silent} did not respond in time; the write may have happened"
+            )
+            : Failure.NotApplied(ErrorCode.Unavailable, $"{silent} did not respond in time");
         if (routes.ToFailure(exception, unanswered) is { } failure)
             return failure;
         Unexpected(logger, exception);
