@@ -23,25 +23,17 @@ internal sealed class RetryBudget(TimeProvider time)
     private double _tokens = MostTokens;
     private long _countedAt = time.GetTimestamp();
 
-    /// <summary>Whether a call that has paused retries now. Otherwise it pauses once more.</summary>
+    /// <summary>How much longer a call that has paused must wait. Null if it retries now.</summary>
     /// <param name="failure">Of its last attempt.</param>
-    /// <param name="pause">The length of that further pause.</param>
+    /// <param name="pause">The pause after that attempt.</param>
     /// <param name="left">The time until the call's timeout.</param>
-    /// <param name="timeout">The call's whole time, of which its last attempt gets at least a tenth.</param>
-    public bool MayRetry(Failure failure, TimeSpan pause, TimeSpan left, TimeSpan timeout)
+    /// <param name="timeout">The call's whole time. Its last tenth needs no tokens.</param>
+    public TimeSpan? FurtherPause(Failure failure, TimeSpan pause, TimeSpan left, TimeSpan timeout)
     {
-        if (Endings.Of(failure.Code) != Ending.Inconclusive || left - pause < timeout / 10)
-            return true;
-        lock (_lock)
-        {
-            var now = time.GetTimestamp();
-            Add(time.GetElapsedTime(_countedAt, now).TotalSeconds * TokensPerSecond);
-            _countedAt = now;
-            if (_tokens < 1)
-                return false;
-            _tokens--;
-            return true;
-        }
+        var untilLastAttempt = left - (timeout / 10);
+        if (Endings.Of(failure.Code) != Ending.Inconclusive || untilLastAttempt.TotalMilliseconds < 1 || TryTake())
+            return null;
+        return pause < untilLastAttempt ? pause : untilLastAttempt;
     }
 
     /// <summary>A retry that succeeds lets two more go, so all calls soon follow the end of an outage.</summary>
@@ -52,6 +44,20 @@ internal sealed class RetryBudget(TimeProvider time)
             return;
         lock (_lock)
             Add(2);
+    }
+
+    private bool TryTake()
+    {
+        lock (_lock)
+        {
+            var now = time.GetTimestamp();
+            Add(time.GetElapsedTime(_countedAt, now).TotalSeconds * TokensPerSecond);
+            _countedAt = now;
+            if (_tokens < 1)
+                return false;
+            _tokens--;
+            return true;
+        }
     }
 
     private void Add(double tokens) => _tokens = Math.Min(_tokens + tokens, MostTokens);

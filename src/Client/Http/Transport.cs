@@ -232,8 +232,11 @@ internal sealed class Transport : IDisposable
                 CallQueues.Leave(call, answer);
             if (mayWait && pause > TimeSpan.Zero)
             {
-                do await PauseAsync(pause, cancellationToken);
-                while (!_retries.MayRetry(failure, pause, Timeout - _time.GetElapsedTime(began), Timeout));
+                await PauseAsync(pause, cancellationToken);
+                while (
+                    _retries.FurtherPause(failure, pause, Timeout - _time.GetElapsedTime(began), Timeout) is { } more
+                )
+                    await PauseAsync(more, cancellationToken);
             }
 
             left = Timeout - _time.GetElapsedTime(began);

@@ -167,10 +167,10 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
                 throw new GrainDbException(failure);
             ClientInstruments.CountRetry(call.Operation, call.Keyspace, failure);
             await Task.Delay(pause, cancellationToken);
-            while (MayRepeat(failure, call) && !_retries.MayRetry(failure, pause, Left(), timeout))
+            while (MayRepeat(failure, call) && _retries.FurtherPause(failure, pause, Left(), timeout) is { } more)
             {
-                left = Left() - pause;
-                await Task.Delay(pause, cancellationToken);
+                left = Left() - more;
+                await Task.Delay(more, cancellationToken);
             }
         }
 
