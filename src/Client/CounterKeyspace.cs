@@ -18,6 +18,12 @@ public sealed class CounterKeyspace
     public CounterKeyspace At(EventualLevel level) => new(_calls with { Level = level });
 
     /// <summary>Adds to a counter.</summary>
+    /// <remarks>
+    /// An increment that is retried in another region can count twice. So after an attempt with an unknown outcome, the
+    /// client asks its endpoints for their regions, and retries only in the region of that attempt. If no endpoint
+    /// there responds in time, it throws with the outcome <c>Unknown</c>. A dead endpoint cannot tell its region, so
+    /// keep <c>PreferNearest</c> on: the client then asks at its first increment already.
+    /// </remarks>
     /// <param name="key">The counter.</param>
     /// <param name="by">What to add; can be negative.</param>
     /// <param name="idempotencyKey">

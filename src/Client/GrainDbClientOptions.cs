@@ -9,6 +9,18 @@ public sealed class GrainDbClientOptions
     private const int LongestTimeoutSeconds = 60;
 
     /// <summary>Addresses of nodes, such as <c>http://localhost:8080</c>.</summary>
+    /// <remarks>
+    /// <para>
+    /// A user and a password in an endpoint are ignored. The client uses the proxy of the environment, but never for
+    /// <c>localhost</c> and loopback addresses.
+    /// </para>
+    /// <para>
+    /// A new connection may take two seconds, including its DNS lookup. If a name has several addresses, the client
+    /// tries the next one after 100 ms, and the first connection wins. If a lookup takes more than half a second, or
+    /// fails, the client uses the addresses that the name had within the last ten minutes. If it knows none, it retries
+    /// the call until the lookup has ended, within the call's timeout.
+    /// </para>
+    /// </remarks>
     public required IReadOnlyList<string> Endpoints { get; set; }
 
     /// <summary>The API key, which every request carries as <c>Authorization: Bearer</c>. Null for none.</summary>
@@ -25,6 +37,10 @@ public sealed class GrainDbClientOptions
     /// default. It then also sends a call for a key to that key's leader, if that is one of its endpoints in the same
     /// region. If false, it uses the first one that works.
     /// </summary>
+    /// <remarks>
+    /// The client measures every 30 seconds, in the background, for as long as it is in use. Endpoints that are about
+    /// equally near keep the order in which you named them. One that has failed gets another try after 1 to 10 seconds.
+    /// </remarks>
     public bool PreferNearest { get; set; } = true;
 
     /// <summary>
@@ -33,12 +49,30 @@ public sealed class GrainDbClientOptions
     /// the header <c>Host</c>, and follows changes of its addresses. As with any list of endpoints, a call's first
     /// attempt then gets only half of <see cref="Timeout"/>. A name that is reached through a proxy stays one endpoint.
     /// </summary>
+    /// <remarks>
+    /// <para>
+    /// While the client is in use, it looks the name up in the background every ten seconds, and up to once a second
+    /// while an endpoint fails. The first calls of a client, and those after a minute without calls, wait up to half a
+    /// second for the lookup. An address that has left the name gets no new calls, but calls, watches and transactions
+    /// that are under way there go on.
+    /// </para>
+    /// <para>
+    /// If a lookup fails or is slow, the client keeps the last addresses for up to ten minutes. Without TLS it drops
+    /// them at once if the name no longer exists. While it knows none, it treats the name as one endpoint. The
+    /// addresses of a name that bypasses the proxy, such as one in <c>NO_PROXY</c>, bypass it too.
+    /// </para>
+    /// </remarks>
     public bool ResolveEndpoints { get; set; }
 
     /// <summary>
     /// Whether concurrent calls to one endpoint share requests; true by default. Each keeps its own outcome and
     /// timeout. Turn it off for a proxy that must see each call.
     /// </summary>
+    /// <remarks>
+    /// A call goes alone if it has more than 8 KiB, or belongs to a trace that is recorded. Shared calls carry no trace
+    /// id. A get that finds more than 64 KiB is sent again alone, and so counts twice for the rate limit of the API
+    /// key. If you cancel one shared call, the node does not learn of it.
+    /// </remarks>
     public bool ShareRequests { get; set; } = true;
 
     /// <summary>

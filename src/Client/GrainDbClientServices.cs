@@ -48,6 +48,23 @@ public static class GrainDbClientServices
     /// Adds an <see cref="IDistributedCache"/> that uses the program's <see cref="GrainDbClient"/>. A sliding
     /// expiration can last a tenth longer than asked, so that most reads need no write.
     /// </summary>
+    /// <remarks>
+    /// <para>
+    /// An entry has at most 1 MiB, including a header of 40 bytes. Expirations follow the clocks of your programs,
+    /// which should agree within a minute.
+    /// </para>
+    /// <para>
+    /// A write is two requests. A read is one, or up to three if it extends a sliding expiration or drops an older
+    /// value. If only that extra work fails, <c>Get</c> returns what it has read, and <c>Refresh</c> throws. A read
+    /// that extends an entry does not undo a <c>Set</c> or <c>Remove</c> that another program makes at that moment.
+    /// </para>
+    /// <para>
+    /// A node that comes back after an outage can bring a copy of an old value. <c>Set</c> and <c>Remove</c> hide such
+    /// a copy until it expires, or for 7 days if it never does. So the key stays stored that long. A read in that time
+    /// drops the copy. If two programs set a key at once, and nobody reads it before the later value expires, the
+    /// earlier one can appear.
+    /// </para>
+    /// </remarks>
     /// <param name="services">The program's services.</param>
     /// <param name="keyspace">
     /// A keyspace of the kind <see cref="KeyspaceKind.Siblings"/>. Every database has <c>cache</c>.

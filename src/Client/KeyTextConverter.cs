@@ -12,6 +12,12 @@ namespace GrainDb.Client;
 /// <remarks>
 /// A key that is not UTF-8 is no string, so it keeps the form with <c>bytes</c>. As the key of a dictionary, where JSON
 /// allows only strings, it is refused.
+/// <para>
+/// Values that were stored without the converter stay readable, but a program without it cannot read the string, and
+/// throws. A query's <c>Where</c> compares such a member in both forms. No index has both, so <c>CreateIndexAsync</c>,
+/// <c>OrderBy</c> and <c>CountByAsync</c> refuse the member. If you need them, declare it as a string, which converts
+/// to a key by itself.
+/// </para>
 /// </remarks>
 public sealed class KeyTextConverter : JsonConverter<Key>
 {

@@ -26,6 +26,11 @@ public sealed partial class Keyspace<T>
     /// Takes a lock, and waits while another holder has it. Waiters have no order. A lock is not reentrant: its holder
     /// would wait for itself.
     /// </summary>
+    /// <remarks>
+    /// Each waiter follows the key with a change feed, and counts towards a node's limit of those. It keeps waiting
+    /// through an outage, but throws if one of its other calls fails for the client's whole timeout. If the node that
+    /// serves the feed hangs, the client goes to another one after 15 s, and other waiters can take the lock meanwhile.
+    /// </remarks>
     /// <param name="key">The key of the lock. It exists while the lock is held; let nothing else write it.</param>
     /// <param name="value">Tells others who holds the lock.</param>
     /// <param name="ttl">How long the lock outlives a holder that dies: 2 s to 1 h, by default 10 s.</param>
@@ -96,6 +101,9 @@ public sealed partial class Keyspace<T>
     /// Returns the present holder of a lock, and then each change; null for none. The enumeration lasts until you end
     /// it.
     /// </summary>
+    /// <remarks>
+    /// If it has fallen behind the keyspace's retention, it goes on with the current holder.
+    /// </remarks>
     /// <param name="key">The key of the lock.</param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
     /// <exception cref="ValueFormatException">A holder's value is no <typeparamref name="T"/>.</exception>

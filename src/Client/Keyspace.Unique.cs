@@ -14,6 +14,30 @@ public sealed partial class Keyspace<T>
     /// same fields, also in transactions. The database then refuses puts of these keys without the rule. If the prefix
     /// has values already, new values and lookups that find nobody fail until <see cref="VerifyUniqueAsync"/>.
     /// </summary>
+    /// <remarks>
+    /// <para>
+    /// Fields see the value as a read would return it, so a member that is not stored has its default. A rule that
+    /// cannot read the owner of a value throws <c>ValueFormatException</c>, because it cannot tell whether the value is
+    /// free. Duplicates that exist already do not make a write fail that keeps its value, except if an expiring key is
+    /// written in a transaction.
+    /// </para>
+    /// <para>
+    /// A write that keeps its value costs one read more than without the rule, which <c>UpdateAsync</c> has made
+    /// anyway. An interactive transaction also rewrites the reservation, and so does any transaction for a key with an
+    /// expiry. A write with a new value costs two reads, or three if the value had an owner before, and one
+    /// transaction. A put in an interactive transaction needs one read fewer.
+    /// </para>
+    /// <para>
+    /// Even <c>PutAsync</c> is a conditional write under a rule. If others change the key faster than it can follow, it
+    /// fails with <c>version_mismatch</c> at the timeout.
+    /// </para>
+    /// <para>
+    /// <c>PutManyAsync</c> stores at most 333 rows in a transaction under one rule, and 200 under two, because a
+    /// request has at most 1 000 checks. A <c>TransactionRequest</c> with more puts than that can get
+    /// <c>txn_too_large</c>. It can have 1 000 if each put keeps its values and has a <c>CheckVersion</c> of its key,
+    /// unless the keys expire. A failed check is reported before a duplicate.
+    /// </para>
+    /// </remarks>
     /// <param name="name">
     /// 1 to 64 of <c>a-z 0-9 - _ .</c>, and no other rule's in this keyspace. The rule keeps a key for each value under
     /// <c>unique/{name}/</c>.
@@ -70,6 +94,11 @@ public sealed partial class Keyspace<T>
     /// it, and deletes the reservations of values that no key has any more. Run it as soon as all writers declare a new
     /// rule, and to end a suspension.
     /// </summary>
+    /// <remarks>
+    /// It needs the role <c>writer</c> for the rule's prefix and its reservations, and a response from every node that
+    /// is up. In a database with several regions it also waits for a node that is down and votes for a range of the
+    /// keyspace, until that counts as lost.
+    /// </remarks>
     /// <param name="name">The name that <see cref="WithUnique"/> got.</param>
     /// <param name="cancellationToken">Ends the call. What it has done stays.</param>
     /// <returns>

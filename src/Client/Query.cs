@@ -18,10 +18,45 @@ public sealed class Query<T> : IAsyncEnumerable<Entry<T>>
     /// Keeps the values for which a condition holds after a read. Its variables are read now. A computed member counts
     /// as it was last stored, so write <c>o.Due &lt; now</c> in place of <c>o.IsOverdue</c>.
     /// </summary>
+    /// <remarks>
+    /// <para>
+    /// If an enum is stored as names, a bound on it narrows the search in an index, but the index can then not sort by
+    /// its next field. For a long sorted list, name the values instead, in a list with <c>Contains</c>.
+    /// </para>
+    /// <para>
+    /// Equality with a floating-point number other than zero is an interval, of all numbers that a read rounds to it.
+    /// So after that field an index cannot sort by its next one. In a list of more than 64 such numbers, each finds
+    /// only its shortest spelling.
+    /// </para>
+    /// <para>
+    /// Unless your process runs in UTC, a comparison with a <c>DateTimeOffset</c>, or with a <c>DateTime</c> that is
+    /// not UTC, takes up to four of a query's 256 conditions. A comparison of its <c>Date</c>, or one inside
+    /// <c>Any</c>, takes up to eight.
+    /// </para>
+    /// <para>
+    /// The query throws when it runs if a value was saved before its class had a computed property that the condition
+    /// uses. The client looks for such values once for each property and prefix, among the first 100 000 keys, and
+    /// reads up to 1 000 that lack it.
+    /// </para>
+    /// </remarks>
     /// <exception cref="NotSupportedException">The database cannot evaluate it. The message names the part.</exception>
     public Query<T> Where(Expression<Func<T, bool>> condition) => new(_run.Where(condition));
 
     /// <summary>Orders by a member, and then by the key. More than 100 000 matches need an index.</summary>
+    /// <remarks>
+    /// <para>
+    /// Strings sort by their UTF-8 bytes. That is the ordinal order, except that emoji and other characters beyond
+    /// U+FFFF come after those from U+E000 to U+FFFF. An index has the first 200 bytes of a string. If several strings
+    /// share those, a page with one of them reads all of them. With <c>WithoutSnapshot</c>, a change to one of them can
+    /// move the others to another page.
+    /// </para>
+    /// <para>
+    /// If an enum is stored as names, values that were stored as numbers take their place among the names. A name that
+    /// the enum no longer has counts as the greatest. Most converters cannot read such a name, so the page with that
+    /// value throws. After you have changed the enum, the cursors of such a list are refused, because their position
+    /// could mean another name. An enum with <c>[Flags]</c> that is stored as names cannot be sorted.
+    /// </para>
+    /// </remarks>
     public Query<T> OrderBy<TMember>(Expression<Func<T, TMember>> member) =>
         new(_run.OrderBy(member, isDescending: false));
 
@@ -42,6 +77,10 @@ public sealed class Query<T> : IAsyncEnumerable<Entry<T>>
     /// shows nothing that was deleted, and the cursor outlasts the retention. A value that changes its place between
     /// two pages can be on both, or on neither. Other methods ignore this.
     /// </summary>
+    /// <remarks>
+    /// A list keeps the index with which its first page was read, or goes on without one. So while that index is
+    /// behind, a later page waits for it, and can fail with <c>index_not_ready</c>.
+    /// </remarks>
     public Query<T> WithoutSnapshot() => new(_run.WithoutSnapshot());
 
     /// <summary>Reads a page. Only the last one has fewer matches than the limit, and it can be empty.</summary>

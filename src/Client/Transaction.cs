@@ -17,6 +17,18 @@ namespace GrainDb.Client;
 /// so the database refuses them only then.
 /// </para>
 /// </summary>
+/// <remarks>
+/// <para>
+/// Up to 64 calls of a delegate may run at once. A page of a scan keeps its order with all calls in its keyspace. A
+/// call that begins after the commit gets <c>txn_expired</c>. The delegate can catch a failed read and go on, but a
+/// read that fails after the delegate has returned stops the commit.
+/// </para>
+/// <para>
+/// To write past the transaction on purpose, as a test does to cause a conflict, use a second client or call a grain.
+/// The delegate of a read-only transaction may write with its own client. Locks and the distributed cache work in a
+/// delegate, and take effect at once, in each attempt.
+/// </para>
+/// </remarks>
 public sealed partial class Transaction
 {
     private readonly IBackend _backend;

@@ -23,6 +23,12 @@ public sealed class GrainDbEventStorageOptions()
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
     /// <summary>Whether an event is refused if it does not read back as it was. True by default.</summary>
+    /// <remarks>
+    /// The comparison leaves out members with <c>[NonSerialized]</c>, <c>[JsonIgnore]</c> or <c>[IgnoreDataMember]</c>.
+    /// It includes a private field if that has an <c>[Id]</c>, is a read-only value or string, or changes what a
+    /// property returns. It assumes that other private fields are caches. In an event that is copied from an old
+    /// storage, it includes every member with an <c>[Id]</c>.
+    /// </remarks>
     public bool CheckEvents { get; set; } = true;
 
     /// <summary>

@@ -21,6 +21,35 @@ public sealed class GrainDbStorageOptions() : GrainDbProviderOptions("orleans-st
     /// <summary>
     /// Turns states into bytes. By default it writes the JSON of the silo, and restores more members than that does.
     /// </summary>
+    /// <remarks>
+    /// <para>
+    /// These rules of the default hold unless you name a serializer: here, as a keyed service with the storage's name,
+    /// or by replacing the silo's with another class. They also end if the silo's <c>ContractResolver</c> overrides
+    /// <c>ResolveContract</c>.
+    /// </para>
+    /// <para>
+    /// A setter with code is called only if the member has another value. A read sets the field behind a private
+    /// setter, behind a getter that only returns a field, and behind one that returns a collection's field through
+    /// <c>AsReadOnly</c>, <c>ToList</c> or <c>ToArray</c>. A field that a public member shows is stored twice if it has
+    /// an <c>[Id]</c>, and the field's value counts.
+    /// </para>
+    /// <para>
+    /// A LINQ query, the <c>Keys</c> of a dictionary or a <c>FrozenDictionary</c>, behind an interface, comes back as a
+    /// list or a dictionary of its items. A collection with an initializer gets the stored items, and keeps its
+    /// comparer. An initializer with an object that all instances share, such as <c>Money.Zero</c>, gets a new object.
+    /// If a class has several constructors, all with parameters, and none with <c>[JsonConstructor]</c>, a read calls
+    /// none, and runs no initializer.
+    /// </para>
+    /// <para>
+    /// Two values are not stored, so that their members get their initializers. One is the default of a struct that has
+    /// no JSON, such as an <c>ImmutableArray</c>. The other is a null for a converter of Orleans or of your own, as for
+    /// a grain reference, in a class whose constructor has parameters.
+    /// </para>
+    /// <para>
+    /// The provider reads back the first 32 writes of each type of state, then one in 1 024, and a write that brings a
+    /// class which the silo has not seen. After one refusal it reads back every write of that type.
+    /// </para>
+    /// </remarks>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
     /// <summary>

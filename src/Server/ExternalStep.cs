@@ -25,6 +25,10 @@ public abstract class ExternalStep<TInput, TOutput> : StepHandler, IExternalStep
     /// that one from having an effect. <see cref="StepContext.TryGetOutput"/> gives the step's output, if the saga has
     /// one. A step without a compensation needs none.
     /// </summary>
+    /// <remarks>
+    /// It reads the same input as the action. If that cannot be read as <c>TInput</c>, cancelling the saga leaves it
+    /// stuck too, until you repair the class or call <c>MarkUndoneAsync</c>.
+    /// </remarks>
     public virtual Task UndoAsync(TInput input, StepContext context) => throw NoUndo();
 
     async Task<JsonElement> IExternalStep.DoAsync(JsonElement input, StepContext context) =>

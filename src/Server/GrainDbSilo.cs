@@ -29,6 +29,11 @@ public static class GrainDbSilo
     /// The silo gets the node's name, and keeps its clustering, endpoints and other settings. A node of
     /// <c>GrainDb.Testing</c> keeps its name, data directory, bootstrap nodes and port, and takes the other settings.
     /// </summary>
+    /// <remarks>
+    /// The node raises the minimum of the thread pool while threads wait for the disk. If you set a minimum of your
+    /// own, do that before this call. Register an <c>IFatalErrorHandler</c> of your own before it too, which then runs
+    /// after <c>OnLost</c>.
+    /// </remarks>
     /// <param name="silo">The silo.</param>
     /// <param name="configure">
     /// Sets at least the node's name, its directory and the bootstrap nodes. It runs at once.

@@ -12,6 +12,11 @@ namespace GrainDb.Server;
 /// serializable transaction, so the step has <b>exactly one effect</b>. The methods can run any number of times, also
 /// on two silos at once. So they must change nothing except through their transaction.
 /// </summary>
+/// <remarks>
+/// A conflict with another transaction costs no attempt: the step runs again, for up to <c>GrainDbOptions.Timeout</c>.
+/// A rejection is recorded, so <c>RetryStepAsync</c> gets the same result without running your code. If the step is
+/// rejected after the pivot, use <c>SkipStepAsync</c>.
+/// </remarks>
 /// <typeparam name="TInput">The step's input. JSON that does not fit makes the saga stuck.</typeparam>
 /// <typeparam name="TOutput">What later steps and the undo get: at most 64 KiB of JSON.</typeparam>
 public abstract class TransactionalStep<TInput, TOutput> : StepHandler, ITransactionalStep

@@ -24,6 +24,13 @@ public sealed class GrainDbClusterOptions
     /// Adds to each node what your test needs there: your grains' services, logging, or your application's own call of
     /// <c>AddGrainDb</c>. It is called at every start of a node.
     /// </summary>
+    /// <remarks>
+    /// It may call <c>AddGrainDb</c> once. The cluster sets <c>Node</c>, <c>DataDirectory</c>, <c>Bootstrap</c>,
+    /// <c>HttpPort</c> and the region, so yours are ignored, and may be missing. The other settings are yours.
+    /// <c>MemoryBudgetBytes</c> begins as this node's share of the process. <c>OnLost</c> is called when the other
+    /// nodes declare this one dead, and not when it is killed. If your settings have a service with the name of a
+    /// <c>TestSagaService</c>, it keeps them, and only its calls are redirected.
+    /// </remarks>
     public Action<ISiloBuilder>? ConfigureNode { get; init; }
 
     /// <summary>The HTTP services that sagas can call. None by default.</summary>
