@@ -45,7 +45,7 @@ internal static class UniqueFields
             string text => text,
             Key key when Utf8.IsValid(key.Bytes.Span) => key.ToString(),
             Key => throw new NotSupportedException(
-                $"A field of the unique rule '{rule}' is a Key that is not UTF-8, so it is no string. "
+                $"A field of the unique rule '{rule}' is a Key that is not UTF-8, so it has no string form. "
                     + "Write the field as Convert.ToHexString(key.Bytes.Span)."
             ),
             bool flag => flag ? "true" : "false",

@@ -30,7 +30,7 @@ internal sealed class IncomingCopies(
             return null;
         }
 
-        var reason = $"node {node.Name} has no free space: {sizes}";
+        var reason = $"node {node.Name} has no free space for the copy: {sizes}";
         if (!_refused.ContainsKey(request.Waiting))
             DiskWatchLog.CopyRefused(logger, request.Waiting, reason);
         _refused[request.Waiting] = (reason, time.GetTimestamp());

@@ -141,7 +141,7 @@ internal sealed class MemoryGuard(string node, long budgetBytes)
     /// <summary>The refusal of a request because other nodes are full.</summary>
     internal static Failure RefusalForPeers(string what, IEnumerable<string> nodes) =>
         Refusal(
-            $"too few replicas of {what} have free space: the memory of {string.Join(" and ", nodes)} is full; "
+            $"too few replicas of {what} have free memory: the memory of {string.Join(" and ", nodes)} is full; "
                 + $"free up space on their disks if those are full too, or {Remedies}"
         );
 
