@@ -12,6 +12,8 @@ namespace GrainDb.Interfaces.Queries;
 /// term       = "not" term | "(" filter ")" | JSON object | path [ "not" ] test
 /// test       = operator value | "in" list | "any" "(" filter ")"
 /// </code>
+/// It repeats the engine's checks of operands and limits, because the engine would name a place in JSON that nobody has
+/// typed.
 /// </summary>
 public sealed class FilterParser
 {

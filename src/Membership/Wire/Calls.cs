@@ -16,7 +16,7 @@ internal sealed record Call<TRequest, TAnswer>(string Path, double Seconds)
         (JsonTypeInfo<TAnswer>)WireJson.Default.GetTypeInfo(typeof(TAnswer))!;
 }
 
-/// <summary>All requests to a cluster port. docs/protocols/membership.md tells who sends them.</summary>
+/// <summary>All requests to a cluster port. docs/protocols/membership.md tells how the group works.</summary>
 internal static class Calls
 {
     /// <summary>

@@ -12,6 +12,7 @@ namespace GrainDb.Engine.Queries;
 /// <para>
 /// A page keeps its positions and its cursor, and only changes the rows: the n-th position of a tie gets the n-th row
 /// of that tie in the whole order. So a page reads all of each tie that it touches, and needs no longer cursor.
+/// If only some pages of a list did that, it would repeat rows and skip others. So the first page decides for all.
 /// </para>
 /// </summary>
 /// <param name="query">Has an order.</param>
