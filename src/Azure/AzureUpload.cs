@@ -66,6 +66,9 @@ internal sealed class AzureUpload(AzureCalls calls, string key, Guid id, long ex
         }
     }
 
-    /// <summary>Azure has no request that drops only uncommitted blocks. They expire after a week.</summary>
+    /// <summary>
+    /// Azure has no request that drops only uncommitted blocks. They expire after a week. To free them earlier, a node
+    /// would have to commit and delete an empty blob under a name that another database may be writing.
+    /// </summary>
     protected override void Abort() { }
 }
