@@ -26,7 +26,7 @@ internal static class RecoverTool
         {
             foreach (var line in lines)
                 output.WriteLine(line);
-            output.WriteLine($"Nothing was changed. To recover, stop all nodes, and add --confirm {plan}");
+            output.WriteLine($"This was a preview. To recover, stop all nodes, and add --confirm {plan}");
             return;
         }
 
