@@ -181,7 +181,7 @@ public sealed class EventualTests
 
         Assert.True(cluster.Until(() => !keyspace.IsMoving && !left.Holds(row.Id), SimulatedCluster.EndsWithin));
         Assert.Empty(cluster.World.Failures);
-        Assert.NotEmpty(left.Disk.ListFiles(left.Program.Storage.AsidePathOf(row.Id, replica)));
+        Assert.NotEmpty(left.Disk.ListFiles(left.Program.Storage.Aside.PathOf(row.Id, replica)));
     }
 
     [Fact, OnlyInCi]

@@ -71,7 +71,7 @@ public sealed class OnlyNodeTests
         Assert.NotNull(Assert.Single(only.Recover().Ranges).Source);
 
         Assert.True(only.Cluster.Until(() => !only.Machine.Holds(old.Id), SimulatedCluster.EndsWithin));
-        var aside = only.Machine.Program.Storage.AsidePathOf(old.Id, old.Replicas[0].Id);
+        var aside = only.Machine.Program.Storage.Aside.PathOf(old.Id, old.Replicas[0].Id);
         Assert.Equal([$"aside-1-{WalFileNames.Segment(new(1))}"], only.Machine.Disk.ListFiles(aside));
         Assert.Equal(0, WalInspector.Verify(only.Machine.Disk, aside, TextWriter.Null));
         Assert.Empty(only.Keys.FindMissing());

@@ -46,7 +46,7 @@ internal sealed class ReplicaStore(NodeStorage storage, ReplicaHost host, Incomi
     public Task UnloadAsync(RangeId range, CancellationToken cancellationToken) =>
         host.UnloadAsync(range, cancellationToken);
 
-    public void KeepAside(RangeId range) => storage.KeepAside(range);
+    public void KeepAside(RangeId range) => storage.Aside.KeepDamaged(range);
 
     public Task ForgetAsync(RangeId range) => host.ForgetRangeAsync(range);
 }

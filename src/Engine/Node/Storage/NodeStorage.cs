@@ -64,6 +64,7 @@ internal sealed class NodeStorage
         Files = new ReservingFileSystem(new AnchoredFileSystem(files, Ownership), Room);
         Journal = new(Files, JournalPath, journal, tail => Tails.Park(tail));
         LogEnds = new(() => _manifest is { IsRaised: true });
+        Aside = new(this, _rangesDirectory, newId, logger);
     }
 
     public DirectoryOwnership Ownership { get; }
@@ -73,6 +74,8 @@ internal sealed class NodeStorage
     public Journal Journal { get; }
 
     public LogEnds LogEnds { get; }
+
+    public FilesAside Aside { get; }
 
     public DiskRoom Room { get; }
 
@@ -258,13 +261,6 @@ internal sealed class NodeStorage
         Unlist(range, () => Manifest.Unlist(range, replica));
     }
 
-    /// <summary>Where the files of a replica stay that was set aside. Only an operator deletes them.</summary>
-    public string AsidePathOf(RangeId range, Guid replica) => $"{DirectoryOf(range)}.aside-{replica:N}";
-
-    /// <summary>Whether <see cref="TrySetAside"/> has moved a replica's files, and none are in their place.</summary>
-    public bool HasFilesAside(RangeId range, Guid replica) =>
-        Files.DirectoryExists(AsidePathOf(range, replica)) && !IsThere(DirectoryOf(range));
-
     /// <summary>
     /// Removes a replica that is not in use, and keeps its files. After a crash or a failure behind the rename, the
     /// replica is still listed, and a second call ends the removal. Whoever opens it before that finds it damaged.
@@ -276,7 +272,7 @@ internal sealed class NodeStorage
             return false;
         Journal.Release(replica);
         if (IsThere(DirectoryOf(range)))
-            Files.Rename(DirectoryOf(range), AsidePathOf(range, replica));
+            Files.Rename(DirectoryOf(range), Aside.PathOf(range, replica));
         Files.SyncDirectory(_rangesDirectory);
         Tails.KeepCopy(range, replica);
 
@@ -285,48 +281,6 @@ internal sealed class NodeStorage
             Manifest.Unlist(range, replica);
         Unlist(range, changeManifest: null);
         return true;
-    }
-
-    /// <summary>
-    /// Gives the runs of a replica second names, under which only an operator deletes them. That includes the sound
-    /// ones: they have the states that a damaged block may have replaced, and a small file may cover all keys.
-    /// </summary>
-    /// <returns>Their new directory.</returns>
-    public string KeepRuns(RangeId range)
-    {
-        var aside = AsidePathOf(range, _newId());
-        Keep(range, name => WalFileNames.TryParseRun(name, out _), aside);
-        return aside;
-    }
-
-    /// <summary>
-    /// The same for the files that damage has put aside in a replica which will never get its vote back. No other
-    /// replica has their records. Idempotent.
-    /// </summary>
-    public void KeepAside(RangeId range)
-    {
-        var directory = DirectoryOf(range);
-        if (FindReplica(range) is not { } entry || !IsThere(directory) || !LogDiscard.HasAside(Files, directory))
-            return;
-        var aside = AsidePathOf(range, entry.Id);
-        Keep(range, WalFileNames.IsAside, aside);
-        NodeStorageLog.AsideKept(_logger, range, aside);
-    }
-
-    /// <summary>
-    /// Moves what a salvage has put aside out of the directory of an eventual replica, which a move would delete.
-    /// </summary>
-    public void MoveAsideOut(RangeId range)
-    {
-        var directory = DirectoryOf(range);
-        if (!LogDiscard.HasAside(Files, directory))
-            return;
-        var aside = AsidePathOf(range, _newId());
-        Keep(range, WalFileNames.IsAside, aside);
-        NodeStorageLog.AsideKept(_logger, range, aside);
-        foreach (var name in Files.ListFiles(directory).Where(WalFileNames.IsAside))
-            Files.Delete(Path.Combine(directory, name));
-        Files.SyncDirectory(directory);
     }
 
     /// <summary>Deletes everything about a deleted range. Its replica must not be in use.</summary>
@@ -459,19 +413,6 @@ internal sealed class NodeStorage
 
     /// <summary>Whether a replica was deleted since the last call.</summary>
     public bool TakeDeletions() => Interlocked.Exchange(ref _hasDeleted, false);
-
-    private void Keep(RangeId range, Func<string, bool> isKept, string aside)
-    {
-        Files.CreateDirectory(aside);
-        foreach (var name in Files.ListFiles(DirectoryOf(range)).Where(isKept))
-        {
-            Files.Delete(Path.Combine(aside, name)); // an interrupted call may have left half a copy
-            Files.Link(Path.Combine(DirectoryOf(range), name), Path.Combine(aside, name));
-        }
-
-        Files.SyncDirectory(aside);
-        Files.SyncDirectory(_rangesDirectory);
-    }
 
     /// <summary>A file that cannot be deleted must not keep the other ranges from starting.</summary>
     private void FinishRemoval(RangeId range, Guid replica)
@@ -652,7 +593,7 @@ internal sealed class NodeStorage
     public bool HasFiles(string directory) => IsThere(directory) && Files.ListFiles(directory).Count > 0;
 
     /// <exception cref="IOException">Nobody knows, because all ranges are away.</exception>
-    private bool IsThere(string directory) =>
+    public bool IsThere(string directory) =>
         Files.DirectoryExists(directory)
         || Files.ListDirectories(_rangesDirectory).Contains(Path.GetFileName(directory));
 
@@ -688,7 +629,7 @@ internal sealed class NodeStorage
         var directory = DirectoryOf(range);
         if (entry.IsEventual && HasLogOfAnother(directory, entry.Id))
         {
-            var aside = AsidePathOf(range, _newId());
+            var aside = Aside.PathOf(range, _newId());
             NodeStorageLog.DamagedSetAside(_logger, range, aside);
             Files.Rename(directory, aside);
         }

@@ -62,7 +62,7 @@ internal sealed class DamagedPartitions(
     }
 
     private void Announce(RangeId range, Guid replica) =>
-        NodeStorageLog.DamagedSetAside(Logger, range, files.AsidePathOf(range, replica));
+        NodeStorageLog.DamagedSetAside(Logger, range, files.Aside.PathOf(range, replica));
 
     private List<GivenUpReplica> OwnConsents(CatalogSnapshot snapshot) =>
         [.. GivenUpReplica.In(snapshot).Where(consent => consent.Replica.Node == nodes.Self).Distinct()];
@@ -107,7 +107,7 @@ internal sealed class DamagedPartitions(
             return false;
         }
 
-        files.MoveAsideOut(range);
+        files.Aside.MoveSalvagedOut(range);
         var slot = host.FindSlot(range);
         return slot?.Checkpoints is { } checkpoints
             && (!replica.HasDamagedRun || await replica.TryGiveUpDamageAsync(Progress, KeepDamaged))
@@ -119,6 +119,6 @@ internal sealed class DamagedPartitions(
             slot?.Touch();
         }
 
-        void KeepDamaged() => EventualHostLog.DamageGivenUp(Logger, range, files.KeepRuns(range));
+        void KeepDamaged() => EventualHostLog.DamageGivenUp(Logger, range, files.Aside.KeepRuns(range));
     }
 }

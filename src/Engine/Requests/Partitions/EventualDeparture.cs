@@ -125,7 +125,7 @@ internal sealed class EventualDeparture(
         var range = move.Range;
 
         // A removal that has failed half way goes on. Opening its replica would fail, or would report damage.
-        if (storage.HasFilesAside(range, replica))
+        if (storage.Aside.HasAllOf(range, replica))
         {
             await host.SetAsideAsync(range, replica);
             return new(DepartureStep.SetAside);
@@ -137,7 +137,7 @@ internal sealed class EventualDeparture(
                 : await DecideAsync(move, partition, replica, cancellationToken);
         if (verdict.Step == DepartureStep.SetAside)
         {
-            var path = storage.AsidePathOf(range, replica);
+            var path = storage.Aside.PathOf(range, replica);
             if (verdict.Refused > 0)
             {
                 // First, so that no crash leaves the files aside without a word.
