@@ -7,8 +7,8 @@ namespace GrainDb.Client.Core;
 /// and a retry of each in every second would take the processors from the calls that can succeed. It is a token bucket.
 /// Thread-safe.
 /// <para>
-/// The budget only delays a retry. A call that gets no token still makes a last attempt before its timeout, so an
-/// outage that ends in time fails no call, even while another outage uses up the tokens.
+/// The budget only delays a retry. A call that gets no token still tries when a tenth of its timeout is left. So an
+/// outage that ends by then fails no call, even while another outage uses up the tokens.
 /// </para>
 /// </summary>
 internal sealed class RetryBudget(TimeProvider time)

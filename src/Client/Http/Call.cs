@@ -80,6 +80,12 @@ internal sealed class Call
     /// <summary>Whether it passes the <see cref="CallQueues"/>, as all calls of a transaction do.</summary>
     public bool SkipsQueue { get; private set; }
 
+    /// <summary>
+    /// Whether neither a queue nor the retry budget may delay it. A late renewal would lose its lease, and an open
+    /// transaction holds up others.
+    /// </summary>
+    public bool IsNeverDelayed => SkipsQueue || IsInTransaction;
+
     /// <summary>Its place among the calls under way; null while it has none.</summary>
     public (AdmissionQueue Queue, Ticket Ticket)? Place { get; set; }
 

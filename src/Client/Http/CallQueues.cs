@@ -53,7 +53,7 @@ internal sealed class CallQueues(TimeProvider time)
 
     /// <returns>Null for a call that never waits.</returns>
     public AdmissionQueue? Of(Call call) =>
-        call.SkipsQueue || call.IsInTransaction
+        call.IsNeverDelayed
             ? null
             : _queues.GetOrAdd(
                 (call.Operation, call.MayShare),

@@ -234,7 +234,8 @@ internal sealed class Transport : IDisposable
             {
                 await PauseAsync(pause, cancellationToken);
                 while (
-                    _retries.FurtherPause(failure, pause, Timeout - _time.GetElapsedTime(began), Timeout) is { } more
+                    !call.IsNeverDelayed
+                    && _retries.FurtherPause(failure, pause, Timeout - _time.GetElapsedTime(began), Timeout) is { } more
                 )
                     await PauseAsync(more, cancellationToken);
             }

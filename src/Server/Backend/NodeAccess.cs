@@ -167,7 +167,13 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
                 throw new GrainDbException(failure);
             ClientInstruments.CountRetry(call.Operation, call.Keyspace, failure);
             await Task.Delay(pause, cancellationToken);
-            while (MayRepeat(failure, call) && _retries.FurtherPause(failure, pause, Left(), timeout) is { } more)
+
+            // A late renewal, which runs in the background, would lose its lease. An open transaction holds up others.
+            while (
+                call is { IsObserved: true, IsInTransaction: false }
+                && MayRepeat(failure, call)
+                && _retries.FurtherPause(failure, pause, Left(), timeout) is { } more
+            )
             {
                 left = Left() - more;
                 await Task.Delay(more, cancellationToken);

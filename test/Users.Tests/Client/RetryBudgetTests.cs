@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using GrainDb.Client.Core;
 using GrainDb.Client.Http;
+using GrainDb.Client.Remote;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;
@@ -61,6 +62,23 @@ public sealed class RetryBudgetTests : IDisposable
             Pass(seconds: 4);
 
             Assert.All(calls, call => Assert.True(call.IsCompletedSuccessfully));
+        });
+
+    [Fact]
+    public Task The_renewal_of_a_lease_is_retried_while_another_outage_uses_up_the_budget() =>
+        RunAsync(() =>
+        {
+            _ = Start("/lost");
+            var renewals = Enumerable
+                .Range(0, 200)
+                .Select(_ => _transport.SendAsync(HttpLeases.Renew("a"), CancellationToken.None))
+                .ToList();
+            Pass(seconds: 3);
+
+            _node.Back = "/v1/leases/a/renew";
+            Pass(seconds: 2);
+
+            Assert.All(renewals, renewal => Assert.True(renewal.IsCompletedSuccessfully));
         });
 
     /// <summary>Without the test's synchronization context, a timer runs its call before the time goes on.</summary>
