@@ -5,8 +5,11 @@ namespace GrainDb.Engine.Time;
 /// <param name="timeout">The time for the whole request.</param>
 internal readonly struct TimeBudget(TimeProvider time, TimeSpan timeout)
 {
-    /// <summary>The time reserved for the answer of another node to arrive.</summary>
-    private static readonly TimeSpan AnswerMargin = TimeSpan.FromMilliseconds(100);
+    /// <summary>
+    /// The time reserved for the answer of another node to arrive. That node counts from the arrival of the call, so
+    /// this covers a whole round trip, also between distant regions or busy nodes.
+    /// </summary>
+    private static readonly TimeSpan AnswerMargin = TimeSpan.FromMilliseconds(500);
 
     private readonly long _started = time.GetTimestamp();
 

@@ -20,7 +20,8 @@ public sealed class TimeBudgetTests
     }
 
     [Theory]
-    [InlineData(2000, 1900)]
+    [InlineData(10_000, 9500)]
+    [InlineData(1000, 750)]
     [InlineData(100, 75)]
     [InlineData(0, 0)]
     public void Another_node_leaves_time_for_its_answer(int left, int callee) =>
