@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Filters;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Planning;
@@ -127,14 +128,7 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
     }
 
     /// <summary>Spares the other nodes the second until their next refresh. No answer depends on it.</summary>
-    private async Task AnnounceAsync()
-    {
-        var told = Task.WhenAll(
-            context.Nodes.Health.Up.Select(async node => await context.Nodes.RefreshViewAsync(node))
-        );
-        told.Abandon();
-        await told.WaitAsync(AnnounceTimeout, context.Time).Quietly();
-    }
+    private Task AnnounceAsync() => context.Nodes.AnnounceAsync(AnnounceTimeout, context.Time);
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
 }

@@ -37,6 +37,9 @@ internal sealed class KeyspaceCatalog(
     /// </summary>
     private static readonly TimeSpan BackupWait = TimeSpan.FromSeconds(4);
 
+    /// <summary>A node that has died, and still counts as up, delays a creation by so much.</summary>
+    private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(200);
 
     public async Task<IReadOnlyList<KeyspaceDescriptor>> ListAsync(CancellationToken cancellationToken)
@@ -86,7 +89,7 @@ internal sealed class KeyspaceCatalog(
             );
         }
 
-        return await EnsureAsync(
+        var change = await EnsureAsync(
             keyspace with
             {
                 RestoredTo = default,
@@ -99,6 +102,11 @@ internal sealed class KeyspaceCatalog(
             CompletionTimeout,
             cancellationToken
         );
+
+        // An eventual keyspace also serves without a majority. A node could then no longer look it up.
+        if (change.Created && keyspace.Family == KeyspaceFamily.Eventual)
+            await nodes.AnnounceAsync(AnnounceTimeout, time);
+        return change;
     }
 
     /// <summary>

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 
@@ -33,11 +32,5 @@ internal static class SuccessionCalls
         $"The source of range {range} on node {node} has a damaged run, so its figures are incomplete. "
         + $"If its successor does not serve afterwards, see: graindb give-up {range}";
 
-    /// <summary>Has the nodes read the catalog. One that misses this does so within a second.</summary>
-    public static async Task AnnounceAsync(INodes nodes, TimeProvider time)
-    {
-        var refreshed = Task.WhenAll(nodes.Health.Up.Select(nodes.RefreshViewAsync));
-        refreshed.Abandon();
-        await refreshed.WaitAsync(RefreshTimeout, time).Quietly();
-    }
+    public static Task AnnounceAsync(INodes nodes, TimeProvider time) => nodes.AnnounceAsync(RefreshTimeout, time);
 }
