@@ -49,20 +49,18 @@ internal sealed class Http2Streams(long bodyBytes, int windowBytes)
     public async Task ServeAsync(HttpContext context, RequestDelegate serve)
     {
         var bytes = UnreadBytesOf(context);
-        if (!TryEnter(bytes))
-        {
-            await ProblemMapper.WriteAsync(context, Refusal());
-            return;
-        }
-
+        var isAdmitted = TryEnter(bytes);
         try
         {
-            await serve(context);
+            await (isAdmitted ? serve(context) : ProblemMapper.WriteAsync(context, Refusal()));
         }
         finally
         {
-            Leave(bytes);
+            if (isAdmitted)
+                Leave(bytes);
         }
+
+        await RefusedBodies.DrainAsync(context);
     }
 
     private long UnreadBytesOf(HttpContext context) =>

@@ -160,6 +160,7 @@ internal static class HttpHosting
         {
             SocketThreads.Configure(listen);
             certificate?.Configure(listen, pace);
+            PacedInput.Apply(listen);
             listen.ApplicationServices.GetRequiredService<IdleConnections>().Watch(listen);
         }
     }

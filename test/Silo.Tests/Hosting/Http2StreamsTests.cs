@@ -47,22 +47,8 @@ public sealed class Http2StreamsTests
         var allWait = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var waiting = 0;
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder
-            .WebHost.UseKestrelCore()
-            .ConfigureKestrel(kestrel =>
-            {
-                streams.Configure(kestrel.Limits.Http2);
-                kestrel.Listen(IPAddress.Loopback, 0, listen => listen.Protocols = HttpProtocols.Http2);
-            });
-        await using var server = builder.Build();
-        server.Run(context => streams.ServeAsync(context, ReadAsync));
-        await server.StartAsync(token);
-        using var client = new HttpClient
-        {
-            DefaultRequestVersion = HttpVersion.Version20,
-            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        };
+        await using var server = await StartAsync(streams, context => streams.ServeAsync(context, ReadAsync));
+        using var client = NewClient();
         var puts = Enumerable.Range(0, Waiting).Select(_ => PutAsync("waits", 2 * WindowBytes)).ToList();
         await allWait.Task.WaitAsync(Hanging.Limit, token);
 
@@ -88,6 +74,73 @@ public sealed class Http2StreamsTests
             using var body = new ByteArrayContent(new byte[bytes]);
             using var response = await client.PutAsync(new Uri($"{server.Urls.Single()}/{path}"), body, token);
             response.EnsureSuccessStatusCode();
+        }
+    }
+
+    [Fact]
+    public async Task A_request_that_is_refused_before_its_body_still_ends_its_stream()
+    {
+        var token = TestContext.Current.CancellationToken;
+        var streams = new Http2Streams(BodyBytes, WindowBytes);
+        var refused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var hasEnded = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var server = await StartAsync(streams, async context =>
+        {
+            await streams.ServeAsync(context, RefuseAsync);
+            hasEnded.SetResult(context.Request.BodyReader.TryRead(out var rest) && rest.IsCompleted);
+        });
+        using var client = NewClient();
+        using var body = new LateBody(refused.Task);
+
+        using var response = await client.PutAsync(new Uri(server.Urls.Single()), body, token);
+
+        Assert.Equal(HttpStatusCode.TooManyRequests, response.StatusCode);
+        Assert.True(await hasEnded.Task.WaitAsync(Hanging.Limit, token));
+
+        async Task RefuseAsync(HttpContext context)
+        {
+            context.Response.StatusCode = StatusCodes.Status429TooManyRequests;
+            await context.Response.WriteAsync("no", token);
+            refused.SetResult();
+        }
+    }
+
+    private static async Task<WebApplication> StartAsync(Http2Streams streams, RequestDelegate serve)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder
+            .WebHost.UseKestrelCore()
+            .ConfigureKestrel(kestrel =>
+            {
+                streams.Configure(kestrel.Limits.Http2);
+                kestrel.Listen(IPAddress.Loopback, 0, listen => listen.Protocols = HttpProtocols.Http2);
+            });
+        var server = builder.Build();
+        server.Run(serve);
+        await server.StartAsync(TestContext.Current.CancellationToken);
+        return server;
+    }
+
+    private static HttpClient NewClient() =>
+        new()
+        {
+            DefaultRequestVersion = HttpVersion.Version20,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+
+    private sealed class LateBody(Task due) : HttpContent
+    {
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+        {
+            await stream.FlushAsync(); // sends the headers
+            await due.WaitAsync(Hanging.Limit);
+            await stream.WriteAsync(new byte[1]);
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = 1;
+            return true;
         }
     }
 }
