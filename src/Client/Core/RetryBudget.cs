@@ -19,6 +19,9 @@ internal sealed class RetryBudget(TimeProvider time)
     /// <summary>These retries find out when an outage has ended.</summary>
     public const int TokensPerSecond = 20;
 
+    /// <summary>With less, thousands of calls whose failure names no pause would do little but ask for tokens.</summary>
+    private static readonly TimeSpan LeastPause = TimeSpan.FromMilliseconds(250);
+
     private readonly Lock _lock = new();
     private double _tokens = MostTokens;
     private long _countedAt = time.GetTimestamp();
@@ -33,14 +36,15 @@ internal sealed class RetryBudget(TimeProvider time)
         var untilLastAttempt = left - (timeout / 10);
         if (Endings.Of(failure.Code) != Ending.Inconclusive || untilLastAttempt.TotalMilliseconds < 1 || TryTake())
             return null;
-        return pause < untilLastAttempt ? pause : untilLastAttempt;
+        return TimeSpan.FromTicks(Math.Min(Math.Max(pause.Ticks, LeastPause.Ticks), untilLastAttempt.Ticks));
     }
 
     /// <summary>A retry that succeeds lets two more go, so all calls soon follow the end of an outage.</summary>
+    /// <param name="earlier">Why the call was retried. A success after a conflict says nothing about an outage.</param>
     /// <param name="failure">Of the retry; null if it has succeeded.</param>
-    public void NoteEnd(Failure? failure)
+    public void NoteEnd(Failure earlier, Failure? failure)
     {
-        if (Endings.Of(failure?.Code) != Ending.Succeeded)
+        if (Endings.Of(earlier.Code) != Ending.Inconclusive || Endings.Of(failure?.Code) != Ending.Succeeded)
             return;
         lock (_lock)
             Add(2);

@@ -208,8 +208,8 @@ internal sealed class Transport : IDisposable
             if (call.IsWrite)
                 _clock.NoteCommit(answer);
             range?.Learn(answer, call.KeyRole);
-            if (attempts > 1)
-                _retries.NoteEnd(answer.Failure);
+            if (reason is not null)
+                _retries.NoteEnd(reason, answer.Failure);
             if (answer.Failure is not { } failure)
                 return answer;
             if (call.IsOptional || !RetryRules.MayRepeat(failure, call.IsInTransaction))

@@ -22,6 +22,13 @@ internal readonly record struct NodeCall(
 {
     /// <summary>False for a call that gets no span: it waits on purpose, or runs in the background.</summary>
     public bool IsObserved { get; init; } = true;
+
+    /// <summary>Whether its retries need no budget, because a delay would cost a lease or hold up others.</summary>
+    public bool IsNeverDelayed
+    {
+        get => field || IsInTransaction;
+        init;
+    }
 }
 
 /// <summary>
@@ -142,17 +149,17 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
 
         var began = Environment.TickCount64;
         var left = timeout;
+        Failure? failure = null;
         for (var failures = 0; ; failures++)
         {
             if (_refusal is { } refusal)
                 throw new GrainDbException(refusal);
-            Failure failure;
             try
             {
                 var running = attempt(left);
                 var result = running.IsCompleted ? await running : await ApartAsync(running.AsTask());
-                if (failures > 0)
-                    _retries.NoteEnd(failure: null);
+                if (failure is not null)
+                    _retries.NoteEnd(failure, failure: null);
                 return result;
             }
             catch (NodeException exception)
@@ -167,14 +174,10 @@ internal sealed class NodeAccess(IServiceProvider services, TimeSpan timeout)
                 throw new GrainDbException(failure);
             ClientInstruments.CountRetry(call.Operation, call.Keyspace, failure);
             await Task.Delay(pause, cancellationToken);
-
-            // A late renewal, which runs in the background, would lose its lease. An open transaction holds up others.
-            while (
-                call is { IsObserved: true, IsInTransaction: false }
-                && MayRepeat(failure, call)
-                && _retries.FurtherPause(failure, pause, Left(), timeout) is { } more
-            )
+            while (!call.IsNeverDelayed && _retries.FurtherPause(failure, pause, Left(), timeout) is { } more)
             {
+                if (!MayRepeat(failure, call))
+                    throw new GrainDbException(failure);
                 left = Left() - more;
                 await Task.Delay(more, cancellationToken);
             }

@@ -53,7 +53,7 @@ internal sealed class NodeLeases(NodeAccess node) : ILeaseBackend
 
     public Task EndAsync(string id, CancellationToken cancellationToken) =>
         node.CallAsync(
-            new("end lease"),
+            new("end lease") { IsNeverDelayed = true },
             async left => (await Store.EndAsync(id, left, cancellationToken))?.OrThrow(),
             cancellationToken
         );
@@ -77,7 +77,7 @@ internal sealed class NodeLeases(NodeAccess node) : ILeaseBackend
     {
         ObjectDisposedException.ThrowIf(Closed.IsCancellationRequested, typeof(GrainDbClient));
         return node.CallAsync(
-            new("renew lease") { IsObserved = false },
+            new("renew lease") { IsObserved = false, IsNeverDelayed = true },
             async left => await renew(limit < left ? limit : left),
             cancellationToken
         );

@@ -97,7 +97,7 @@ internal sealed class NodeTransaction(
     public async Task RollBackAsync()
     {
         Task rollback = node.CallAsync(
-            new("rollback") { IsObserved = false },
+            new("rollback") { IsObserved = false, IsNeverDelayed = true },
             async left => await node.Transactions.RollbackAsync(begun.Id, apiKeyId: null, left, CancellationToken.None),
             CancellationToken.None
         );

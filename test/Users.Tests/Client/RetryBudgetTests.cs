@@ -81,6 +81,23 @@ public sealed class RetryBudgetTests : IDisposable
             Assert.All(renewals, renewal => Assert.True(renewal.IsCompletedSuccessfully));
         });
 
+    [Theory]
+    [InlineData("unavailable", null)]
+    [InlineData("overloaded", 250)]
+    public void Only_a_success_after_an_outage_gives_tokens_and_a_call_without_one_does_not_poll(string code, int? wait)
+    {
+        var budget = new RetryBudget(_time);
+        var away = new Failure("unavailable", Outcome.NotApplied, "away");
+        for (var token = 0; token < RetryBudget.MostTokens; token++)
+            Assert.Null(FurtherPause());
+
+        budget.NoteEnd(new(code, Outcome.NotApplied, "earlier"), failure: null);
+
+        Assert.Equal(wait, FurtherPause()?.Milliseconds);
+
+        TimeSpan? FurtherPause() => budget.FurtherPause(away, Tick, _transport.Timeout, _transport.Timeout);
+    }
+
     /// <summary>Without the test's synchronization context, a timer runs its call before the time goes on.</summary>
     private static Task RunAsync(Action test) => Task.Run(test, TestContext.Current.CancellationToken);
 
