@@ -18,7 +18,8 @@ namespace GrainDb.Silo.Hosting;
 /// </summary>
 /// <param name="bodyBytes">The memory for unread bodies.</param>
 /// <param name="windowBytes">How much of its body a request may send before the node reads it.</param>
-internal sealed class Http2Streams(long bodyBytes, int windowBytes)
+/// <param name="time">Source of timers.</param>
+internal sealed class Http2Streams(long bodyBytes, int windowBytes, TimeProvider time)
 {
     /// <summary>
     /// Above a node's limits of operations and watches together. With fewer streams, a client would keep an overload in
@@ -60,7 +61,7 @@ internal sealed class Http2Streams(long bodyBytes, int windowBytes)
                 Leave(bytes);
         }
 
-        await RefusedBodies.DrainAsync(context);
+        await RefusedBodies.DrainAsync(context, time);
     }
 
     private long UnreadBytesOf(HttpContext context) =>

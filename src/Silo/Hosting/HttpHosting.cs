@@ -58,7 +58,7 @@ internal static class HttpHosting
         // A request that waits for room must leave its body with the sender. There may be twice as many streams as
         // connections, so each stream gets half.
         var readBufferBytes = Math.Clamp(options.TransitBytes / 256, MinReadBufferBytes, MaxReadBufferBytes);
-        var streams = new Http2Streams(options.TransitBytes, (int)readBufferBytes / 2);
+        var streams = new Http2Streams(options.TransitBytes, (int)readBufferBytes / 2, TimeProvider.System);
         builder.Services.AddSingleton(streams);
         builder
             .WebHost.UseKestrelCore()

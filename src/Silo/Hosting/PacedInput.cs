@@ -17,16 +17,25 @@ internal sealed class PacedInput(PipeReader inner, Func<long> countReady) : Pipe
     /// <summary>Even a slow processor runs so many small requests within a fraction of the time between pings.</summary>
     public static readonly int LongQueue = 64 * Environment.ProcessorCount;
 
+    /// <summary>So many items may be added in a row. A large body adds hardly any, and so seldom waits.</summary>
+    public const int FewItems = 8;
+
     private long _readyBefore;
+    private long _added;
 
     /// <summary>Add this after TLS, in whose handshake the client chooses the protocol.</summary>
     public static void Apply(IConnectionBuilder listen) => listen.Use(next => context => ServeAsync(context, next));
 
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        // The bytes of a large body add no work, and do not wait for that of others.
-        if (countReady() > Math.Max(LongQueue, _readyBefore))
+        var ready = countReady();
+        _added = ready > LongQueue ? Math.Max(0, _added + ready - _readyBefore) : 0;
+        if (_added > FewItems)
+        {
+            _added = 0;
             await Task.Yield();
+        }
+
         var result = await inner.ReadAsync(cancellationToken);
         _readyBefore = countReady();
         return result;

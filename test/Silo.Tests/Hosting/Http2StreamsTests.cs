@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Silo.Tests.Hosting;
 
@@ -12,6 +13,8 @@ public sealed class Http2StreamsTests
     private const int BodyBytes = 8 << 20;
     private const int WindowBytes = 64 << 10;
 
+    private readonly FakeTimeProvider _time = new();
+
     [Theory]
     [InlineData(0L, Http2Streams.MaxStreams)]
     [InlineData(4096L, BodyBytes / 4096)]
@@ -19,7 +22,7 @@ public sealed class Http2StreamsTests
     [InlineData(null, 512)]
     public async Task Requests_beyond_the_bounds_are_refused_until_others_end(long? length, int fitting)
     {
-        var streams = new Http2Streams(BodyBytes, WindowBytes);
+        var streams = new Http2Streams(BodyBytes, WindowBytes, _time);
         var release = new TaskCompletionSource();
         var running = Enumerable.Range(0, fitting).Select(_ => SendAsync(release.Task)).ToList();
         Assert.DoesNotContain(running, request => request.IsCompleted);
@@ -43,7 +46,7 @@ public sealed class Http2StreamsTests
     {
         const int Waiting = (BodyBytes / WindowBytes) - 1;
         var token = TestContext.Current.CancellationToken;
-        var streams = new Http2Streams(BodyBytes, WindowBytes);
+        var streams = new Http2Streams(BodyBytes, WindowBytes, _time);
         var allWait = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var waiting = 0;
@@ -77,12 +80,14 @@ public sealed class Http2StreamsTests
         }
     }
 
-    [Fact]
-    public async Task A_request_that_is_refused_before_its_body_still_ends_its_stream()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_refused_request_waits_a_moment_for_the_end_of_its_body(bool isSent)
     {
         var token = TestContext.Current.CancellationToken;
-        var streams = new Http2Streams(BodyBytes, WindowBytes);
-        var refused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var streams = new Http2Streams(BodyBytes, WindowBytes, _time);
+        var due = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var hasEnded = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var server = await StartAsync(streams, async context =>
         {
@@ -90,18 +95,23 @@ public sealed class Http2StreamsTests
             hasEnded.SetResult(context.Request.BodyReader.TryRead(out var rest) && rest.IsCompleted);
         });
         using var client = NewClient();
-        using var body = new LateBody(refused.Task);
+        using var body = new LateBody(due.Task);
 
         using var response = await client.PutAsync(new Uri(server.Urls.Single()), body, token);
 
         Assert.Equal(HttpStatusCode.TooManyRequests, response.StatusCode);
-        Assert.True(await hasEnded.Task.WaitAsync(Hanging.Limit, token));
+        Assert.False(hasEnded.Task.IsCompleted);
+        if (isSent)
+            due.SetResult();
+        else
+            _time.Advance(TimeSpan.FromSeconds(3));
+        Assert.Equal(isSent, await hasEnded.Task.WaitAsync(Hanging.Limit, token));
+        due.TrySetResult();
 
         async Task RefuseAsync(HttpContext context)
         {
             context.Response.StatusCode = StatusCodes.Status429TooManyRequests;
             await context.Response.WriteAsync("no", token);
-            refused.SetResult();
         }
     }
 

@@ -6,10 +6,10 @@ namespace GrainDb.Silo.Tests.Hosting;
 public sealed class PacedInputTests
 {
     [Theory]
-    [InlineData(-1, 0, false)] // a short queue
-    [InlineData(5, 5, false)] // the bytes of a body
-    [InlineData(5, 6, true)]
-    [InlineData(0, 1, true)]
+    [InlineData(-20, 0, false)] // a short queue
+    [InlineData(50, 50 + PacedInput.FewItems, false)] // the bytes of a body
+    [InlineData(50, 51 + PacedInput.FewItems, true)]
+    [InlineData(-20, 1, true)]
     public async Task A_connection_that_has_added_to_a_long_queue_reads_on_behind_it(int before, int after, bool waits)
     {
         var token = TestContext.Current.CancellationToken;
