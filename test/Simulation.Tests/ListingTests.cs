@@ -29,7 +29,7 @@ public sealed class ListingTests
         Progress.Exceeds(4 * seeds, results.Sum(result => result.LoadedRows), "loaded rows");
     }
 
-    /// <summary>Otherwise a node could not list it, or serve its keys, once the catalog has lost its majority.</summary>
+    /// <summary>Otherwise a node could not serve it once the catalog has lost its majority.</summary>
     [Fact]
     public void All_nodes_know_a_keyspace_when_its_creation_returns()
     {

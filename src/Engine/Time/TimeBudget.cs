@@ -7,7 +7,7 @@ internal readonly struct TimeBudget(TimeProvider time, TimeSpan timeout)
 {
     /// <summary>
     /// The time reserved for the answer of another node to arrive. That node counts from the arrival of the call, so
-    /// this covers a whole round trip, also between distant regions or busy nodes.
+    /// this covers a whole round trip between busy nodes.
     /// </summary>
     private static readonly TimeSpan AnswerMargin = TimeSpan.FromMilliseconds(500);
 

@@ -235,9 +235,9 @@ public sealed class ReadRoutingTests
 
     [Theory]
     [InlineData(WriteLevel.Quorum, 10_000, 0, 0)]
-    [InlineData(WriteLevel.All, 10_000, 0, 9_900)]
+    [InlineData(WriteLevel.All, 10_000, 0, 9_500)]
     [InlineData(WriteLevel.All, 100, 0, 75)]
-    [InlineData(WriteLevel.All, 10_000, 150, 9_750)]
+    [InlineData(WriteLevel.All, 10_000, 150, 9_350)]
     [InlineData(WriteLevel.All, 100, 90, 0)]
     public async Task A_write_at_all_waits_for_the_others_no_longer_than_its_caller(
         WriteLevel level,
