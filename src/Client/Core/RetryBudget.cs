@@ -19,7 +19,7 @@ internal sealed class RetryBudget(TimeProvider time)
     /// <summary>These retries find out when an outage has ended.</summary>
     public const int TokensPerSecond = 20;
 
-    /// <summary>With less, thousands of calls whose failure names no pause would do little but ask for tokens.</summary>
+    /// <summary>With less, calls whose failure names no pause would do little but ask for tokens.</summary>
     private static readonly TimeSpan LeastPause = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _lock = new();

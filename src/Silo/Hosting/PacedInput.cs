@@ -14,7 +14,7 @@ namespace GrainDb.Silo.Hosting;
 /// <param name="countReady">Returns the length of the pool's queue.</param>
 internal sealed class PacedInput(PipeReader inner, Func<long> countReady) : PipeReader
 {
-    /// <summary>Even a slow processor runs so many small requests within a fraction of the time between pings.</summary>
+    /// <summary>Even a slow processor runs so many small requests well within the time between pings.</summary>
     public static readonly int LongQueue = 64 * Environment.ProcessorCount;
 
     /// <summary>So many items may be added in a row. A large body adds hardly any, and so seldom waits.</summary>
