@@ -6,10 +6,11 @@ namespace GrainDb.Engine.Time;
 internal readonly struct TimeBudget(TimeProvider time, TimeSpan timeout)
 {
     /// <summary>
-    /// The time reserved for the answer of another node to arrive. That node counts from the arrival of the call, so
-    /// this covers a whole round trip between busy nodes.
+    /// Bounds of the time that is reserved for the answer of another node. That node counts from the arrival of the
+    /// call, so the margin should cover a whole round trip between busy nodes. But it must not eat up a short wait.
     /// </summary>
-    private static readonly TimeSpan AnswerMargin = TimeSpan.FromMilliseconds(500);
+    private const long LeastMarginTicks = 100 * TimeSpan.TicksPerMillisecond,
+        MostMarginTicks = 500 * TimeSpan.TicksPerMillisecond;
 
     private readonly long _started = time.GetTimestamp();
 
@@ -22,8 +23,14 @@ internal readonly struct TimeBudget(TimeProvider time, TimeSpan timeout)
     public TimeSpan Left => timeout - Elapsed is { Ticks: > 0 } left ? left : TimeSpan.Zero;
 
     /// <summary>The timeout for a call to another node, so that its answer still arrives in time.</summary>
-    public TimeSpan LeftForCallee =>
-        Left is var left && left / 4 < AnswerMargin ? left - (left / 4) : left - AnswerMargin;
+    public TimeSpan LeftForCallee
+    {
+        get
+        {
+            var left = Left.Ticks;
+            return new(left - Math.Min(left / 4, Math.Clamp(left / 8, LeastMarginTicks, MostMarginTicks)));
+        }
+    }
 
     /// <summary>Whether no time remains.</summary>
     public bool IsOver => Left == TimeSpan.Zero;

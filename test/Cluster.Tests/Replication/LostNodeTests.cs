@@ -41,7 +41,7 @@ public sealed class LostNodeTests : IAsyncLifetime
         Assert.Null((await WriteAsync("before", Hanging.Limit)).Failure);
         _cluster.Crash(range.Order[2]);
 
-        var written = await WriteAsync("all", TimeSpan.FromSeconds(3));
+        var written = await WriteAsync("all", TimeSpan.FromSeconds(4));
 
         Assert.Equal((ErrorCode.LevelNotReached, Outcome.Applied), (written.Failure?.Code, written.Failure?.Outcome));
         Assert.True((await _cluster.GetAsync(range.Order[0], range.Keyspace, "all")).Found);

@@ -21,7 +21,8 @@ public sealed class TimeBudgetTests
 
     [Theory]
     [InlineData(10_000, 9500)]
-    [InlineData(1000, 750)]
+    [InlineData(2000, 1750)]
+    [InlineData(600, 500)]
     [InlineData(100, 75)]
     [InlineData(0, 0)]
     public void Another_node_leaves_time_for_its_answer(int left, int callee) =>
