@@ -74,7 +74,7 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
     {
         var began = time.GetTimestamp();
         var timeout = RequestTimeout.Read(context.Request.Headers);
-        var ticket = await queue.EnterAsync(timeout / 2, context.RequestAborted);
+        var ticket = await queue.EnterAsync(timeout, timeout / 2, context.RequestAborted);
         if (ticket is null)
             return null;
 

@@ -157,7 +157,7 @@ internal sealed class Transport : IDisposable
         CancellationToken cancellationToken
     )
     {
-        if (await queue.EnterAsync(CallQueues.LongestWait(left), cancellationToken) is not { } ticket)
+        if (await queue.EnterAsync(left, CallQueues.LongestWait(left), cancellationToken) is not { } ticket)
             return cancellationToken.IsCancellationRequested
                 ? throw new TaskCanceledException(message: null, innerException: null, cancellationToken)
                 : TimeSpan.Zero;

@@ -24,6 +24,9 @@ internal sealed class AdmissionQueue(
 
     public static readonly TimeSpan TickPeriod = ConcurrencyLimit.TickPeriod;
 
+    /// <summary>A call that has waited long needs so many times the recent duration, which many exceed.</summary>
+    private const int DurationsToFinish = 3;
+
     private readonly Lock _lock = new();
     private readonly ConcurrencyLimit _limit = new(least, leastInOverload);
     private readonly LinkedList<Waiter> _waiters = [];
@@ -43,15 +46,22 @@ internal sealed class AdmissionQueue(
     }
 
     /// <summary>Waits until a call is admitted. <see cref="Leave"/> must follow.</summary>
+    /// <param name="timeout">The time that the call has for waiting and running.</param>
+    /// <param name="longestWait">The part of it for which the call may wait.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>Null if it is refused, its time is over or the token is cancelled.</returns>
-    public async ValueTask<Ticket?> EnterAsync(TimeSpan longestWait, CancellationToken cancellationToken)
+    public async ValueTask<Ticket?> EnterAsync(
+        TimeSpan timeout,
+        TimeSpan longestWait,
+        CancellationToken cancellationToken
+    )
     {
         LinkedListNode<Waiter> waiter;
         lock (_lock)
         {
             if (_limit.HasRoom)
                 return _limit.Begin(Now);
-            waiter = _waiters.AddLast(new Waiter(Now));
+            waiter = _waiters.AddLast(new Waiter(Now, timeout));
             StartTicks();
             Decide();
         }
@@ -119,12 +129,29 @@ internal sealed class AdmissionQueue(
         var isOverloaded = _detector is { IsOverloaded: true };
         while (_limit.HasRoom && (isOverloaded ? _waiters.Last : _waiters.First) is { } next)
         {
+            if (WouldTimeOut(next.Value))
+            {
+                Refuse(next);
+                continue;
+            }
+
             _waiters.Remove(next);
             next.Value.SetResult(_limit.Begin(Now));
         }
 
         while (isOverloaded && _waiters.Count > mostWaitingInOverload)
             Refuse(_waiters.First!);
+    }
+
+    /// <summary>
+    /// A call that times out wastes its work and its connection. The new handshake slows the next call, which has just
+    /// as little time left, so none of a backlog would succeed. A call with a short timeout still gets its chance.
+    /// </summary>
+    private bool WouldTimeOut(Waiter waiter)
+    {
+        var waited = Now - waiter.Since;
+        var left = waiter.Timeout - waited;
+        return left < waited && left < DurationsToFinish * _limit.Recent;
     }
 
     private void Refuse(LinkedListNode<Waiter> waiter)
@@ -135,9 +162,11 @@ internal sealed class AdmissionQueue(
         waiter.Value.SetResult(null);
     }
 
-    private sealed class Waiter(TimeSpan since)
+    private sealed class Waiter(TimeSpan since, TimeSpan timeout)
         : TaskCompletionSource<Ticket?>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public TimeSpan Since => since;
+
+        public TimeSpan Timeout => timeout;
     }
 }

@@ -65,6 +65,9 @@ internal sealed class ConcurrencyLimit(int least, int? leastInOverload = null)
 
     public int Running { get; private set; }
 
+    /// <summary>How long the last calls have taken, but at most a second.</summary>
+    public TimeSpan Recent => _recent;
+
     public bool HasRoom => Running < (int)_limit;
 
     private int Floor => (_isOverloaded ? leastInOverload : null) ?? least;

@@ -60,6 +60,37 @@ public sealed class CallQueuesTests : IDisposable
         Assert.Equal(("overloaded", Outcome.NotApplied, 0), (failure.Code, failure.Outcome, _server.Unread));
     }
 
+    [Theory]
+    [InlineData(10_000, 8000, 32, false)]
+    [InlineData(10_000, 8000, 0, true)] // calls are quick, so the rest of its time is enough
+    [InlineData(2000, 500, 32, true)] // it has not waited long
+    public async Task A_call_that_has_waited_long_is_not_sent_if_it_would_time_out(
+        int timeout,
+        int waited,
+        int slowCalls,
+        bool isSent
+    )
+    {
+        var running = await FillAsync();
+        _time.Advance(TimeSpan.FromSeconds(1));
+        for (var call = 0; call < slowCalls; call++)
+        {
+            _ = _transport.SendAsync(Write("/running"), Ending);
+            running.Dequeue().Answer(HttpStatusCode.BadRequest);
+            running.Enqueue(await _server.NextAsync());
+        }
+
+        var old = _transport.Within(TimeSpan.FromMilliseconds(timeout)).SendAsync(Write("/old"), Ending);
+        _time.Advance(TimeSpan.FromMilliseconds(waited));
+        _ = _transport.SendAsync(Write("/new"), Ending);
+        running.Dequeue().Answer(HttpStatusCode.BadRequest);
+
+        var sent = await _server.NextAsync();
+        Assert.Equal(isSent ? "/old" : "/new", sent.Path);
+        sent.Answer();
+        Assert.Equal(isSent ? null : CallQueues.Refusal.Code, (await old).Failure?.Code);
+    }
+
     [Fact]
     public async Task A_waiting_call_ends_when_it_is_cancelled_or_its_client_is_disposed()
     {
