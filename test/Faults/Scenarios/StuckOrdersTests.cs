@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
@@ -115,35 +116,28 @@ public sealed class StuckOrdersTests : IAsyncLifetime
 
         Assert.Equal("compensated", Text(await GetAsync(2, $"/v1/sagas/{Order}?wait=30s"), "status"));
         var (calls, rows) = (_bank.RefundCalls, (await HistoryAsync()).Count);
-        // Turned away, for certain: an attempt that is tried again, were it not for the operator's word.
+
+        // The bank refuses the held call. Without the operator's decision, the saga would record that and try again.
         _bank.Release();
-        await UntilAsync(RefundAttemptIsOverAsync);
+        await UntilAsync(async () => await EndedRefundAttemptsAsync() >= calls);
         _bank.Counter = Bank.RefundCounter.Open;
         Assert.Equal((calls, rows), (_bank.RefundCalls, (await HistoryAsync()).Count));
         Assert.Equal((Stock, TooMany * 100L), (await AvailableAsync(), _bank.Charged));
     }
 
-    /// <summary>
-    /// The attempt that was under way was answered out of the operator's word: so its node measured it.
-    /// </summary>
-    private async Task<bool> RefundAttemptIsOverAsync()
+    /// <summary>A node measures an attempt when it has ended, whatever its result.</summary>
+    private async Task<int> EndedRefundAttemptsAsync()
     {
-        foreach (var node in _cluster.Nodes)
-        {
-            var metrics = await _cluster.Http.GetStringAsync(new Uri($"{node.Url}/metrics"), Cancellation);
-            if (
-                metrics
-                    .Split('\n')
-                    .Any(line =>
-                        line.StartsWith("graindb_saga_step_duration_seconds_count", StringComparison.Ordinal)
-                        && line.Contains("action=\"refund\"", StringComparison.Ordinal)
-                        && line.Contains("result=\"completed\"", StringComparison.Ordinal)
-                    )
+        var pages = await Task.WhenAll(
+            _cluster.Nodes.Select(node => _cluster.Http.GetStringAsync(new Uri($"{node.Url}/metrics"), Cancellation))
+        );
+        return pages
+            .SelectMany(page => page.Split('\n'))
+            .Where(line =>
+                line.StartsWith("graindb_saga_step_duration_seconds_count", StringComparison.Ordinal)
+                && line.Contains("action=\"refund\"", StringComparison.Ordinal)
             )
-                return true;
-        }
-
-        return false;
+            .Sum(line => int.Parse(line[(line.LastIndexOf('}') + 2)..].Split(' ')[0], CultureInfo.InvariantCulture));
     }
 
     private async Task<long> AvailableAsync() =>
