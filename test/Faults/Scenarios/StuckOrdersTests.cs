@@ -116,6 +116,7 @@ public sealed class StuckOrdersTests : IAsyncLifetime
 
         Assert.Equal("compensated", Text(await GetAsync(2, $"/v1/sagas/{Order}?wait=30s"), "status"));
         var (calls, rows) = (_bank.RefundCalls, (await HistoryAsync()).Count);
+        Assert.Equal(calls - 1, await EndedRefundAttemptsAsync());
 
         // The bank refuses the held call. Without the operator's decision, the saga would record that and try again.
         _bank.Release();
