@@ -20,7 +20,10 @@ internal sealed class CallQueues(TimeProvider time)
     /// <summary>Bounds the memory under overload, and lies above what a program starts at once.</summary>
     private const int MostWaiting = 200_000;
 
-    /// <summary>A call that is sent with less time than this would often end with an unknown outcome.</summary>
+    /// <summary>
+    /// A call that is sent with less time than this would often end with an unknown outcome. While calls are slow,
+    /// <see cref="AdmissionQueue"/> asks for more.
+    /// </summary>
     private static readonly TimeSpan LeastTimeToSend = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<(string Operation, bool MayShare), AdmissionQueue> _queues = [];

@@ -24,7 +24,10 @@ internal sealed class AdmissionQueue(
 
     public static readonly TimeSpan TickPeriod = ConcurrencyLimit.TickPeriod;
 
-    /// <summary>A call that has waited long needs so many times the recent duration, which many exceed.</summary>
+    /// <summary>
+    /// A call that has waited long is admitted only if so many recent durations are left. Many calls take longer than
+    /// the average, and a client with several endpoints gives an attempt only half of its time.
+    /// </summary>
     private const int DurationsToFinish = 3;
 
     private readonly Lock _lock = new();
@@ -145,7 +148,8 @@ internal sealed class AdmissionQueue(
 
     /// <summary>
     /// A call that times out wastes its work and its connection. The new handshake slows the next call, which has just
-    /// as little time left, so none of a backlog would succeed. A call with a short timeout still gets its chance.
+    /// as little time left, so none of a backlog would succeed. In the first half of its time a call is always
+    /// admitted, or slow calls would keep out all those with a short timeout.
     /// </summary>
     private bool WouldTimeOut(Waiter waiter)
     {

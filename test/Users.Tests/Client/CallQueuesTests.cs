@@ -62,7 +62,7 @@ public sealed class CallQueuesTests : IDisposable
 
     [Theory]
     [InlineData(10_000, 8000, 32, false)]
-    [InlineData(10_000, 8000, 0, true)] // calls are quick, so the rest of its time is enough
+    [InlineData(10_000, 8000, 0, true)] // one slow call does not make the recent duration long
     [InlineData(2000, 500, 32, true)] // it has not waited long
     public async Task A_call_that_has_waited_long_is_not_sent_if_it_would_time_out(
         int timeout,
@@ -81,14 +81,16 @@ public sealed class CallQueuesTests : IDisposable
         }
 
         var old = _transport.Within(TimeSpan.FromMilliseconds(timeout)).SendAsync(Write("/old"), Ending);
-        _time.Advance(TimeSpan.FromMilliseconds(waited));
+        _time.Advance(TimeSpan.FromMilliseconds(waited)); // one step has one tick, so the calls do not count as stalled
         _ = _transport.SendAsync(Write("/new"), Ending);
         running.Dequeue().Answer(HttpStatusCode.BadRequest);
 
         var sent = await _server.NextAsync();
         Assert.Equal(isSent ? "/old" : "/new", sent.Path);
         sent.Answer();
-        Assert.Equal(isSent ? null : CallQueues.Refusal.Code, (await old).Failure?.Code);
+        var failure = (await old).Failure;
+        Assert.Equal(isSent ? null : "overloaded", failure?.Code);
+        Assert.Equal(isSent ? null : Outcome.NotApplied, failure?.Outcome);
     }
 
     [Fact]
