@@ -49,7 +49,9 @@ internal static class Partitions
         foreach (var range in answer.Json.GetProperty("ranges").EnumerateArray())
         {
             var roots = range.GetProperty("replicas").EnumerateArray().Select(RootOf).Distinct().ToList();
-            if (roots is not [{ }])
+
+            // After a restart, a replica that has never had a key stays closed.
+            if (roots is not [{ }] && (range.GetProperty("keys").GetInt64() > 0 || roots.OfType<string>().Count() > 1))
                 return null;
             found += range.GetProperty("keys").GetInt64();
             bytes += range.GetProperty("bytes").GetInt64();
