@@ -59,6 +59,35 @@ public sealed class GiveUpTests
     }
 
     [LongFact]
+    public async Task A_plan_stays_the_same_while_other_keys_are_written()
+    {
+        using var directory = new TestDirectory();
+        await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions());
+        var range = await WatchedRange.CreateAsync(cluster, "damaged");
+        await DamageAsync(cluster, range, range.Order);
+
+        // Followers apply a write later than their leader, so the first replica lags behind in some previews.
+        var last = range.Order[^1];
+        await cluster.UntilAsync(async () =>
+        {
+            foreach (var other in range.Order[..^1])
+                await range.ReleaseAsync(other);
+            await range.Host(last).LeadAsync(range.Descriptor, KeyspacePartitioning.Range, ElectionReason.Operator);
+            return range.Leads(last);
+        });
+        var plans = new HashSet<string>();
+        for (var round = 0; round < 20; round++)
+        {
+            if (round % 2 == 0)
+                Assert.Null((await cluster.PutAsync(0, "damaged", "later", "value")).Failure);
+            var preview = await cluster.Service<IRangeDamage>(0).PreviewAsync(range.Id, Token);
+            plans.Add($"{preview.Plan}: {string.Join("; ", Assert.Single(preview.Gaps).Reasons)}");
+        }
+
+        Assert.Single(plans);
+    }
+
+    [LongFact]
     public async Task A_recovery_from_a_damaged_replica_keeps_all_that_it_can_read()
     {
         using var directory = new TestDirectory();

@@ -156,7 +156,12 @@ internal sealed class RangeDamage(
         if (snapshot.IsBeingRestored(range.Keyspace))
             throw Failed(ErrorCode.Unavailable, $"range {id} is being restored");
         var voters = await SurveyVotersAsync(range, cancellationToken);
-        var lost = voters.MinBy(voter => voter.Damage.Lost.Sum(each => each.Gap.Bytes))!.Damage.Lost;
+
+        // The plan's digest names the voter's peers, so a tie must not depend on who has just lagged behind.
+        var lost = voters
+            .OrderBy(voter => voter.Replica.Node, StringComparer.Ordinal)
+            .MinBy(voter => voter.Damage.Lost.Sum(each => each.Gap.Bytes))!
+            .Damage.Lost;
 
         // Another replica may have filled its part of the new range with them.
         if (range.AllReplicas.Skip(1).Any() && Array.Exists(lost, each => !range.Contains(each.Gap.LastKey)))
