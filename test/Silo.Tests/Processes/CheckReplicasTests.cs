@@ -4,6 +4,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Silo.Tests.Membership;
 
 namespace GrainDb.Silo.Tests.Processes;
 
