@@ -71,11 +71,6 @@ public sealed class ReadBackTests(EventSilos silos, Hosts hosts)
                 silo.UseSystemTextJsonGrainStorageSerializer();
         });
         var (withLog, cleared, withState) = (NewTill(silo.Services), NewTill(silo.Services), NewTill(silo.Services));
-        await StoreAsync(
-            silo.Services,
-            withLog,
-            new LogStateWithMetaData<IPayment> { Log = [.. Enumerable.Repeat(new Paid(1), 1500)] }
-        );
         await StoreAsync(silo.Services, cleared, new LogStateWithMetaData<IPayment>());
         await StoreAsync(
             silo.Services,
@@ -85,10 +80,18 @@ public sealed class ReadBackTests(EventSilos silos, Hosts hosts)
 
         Assert.Equal((0, 0), await cleared.ReadAsync());
         await RefusedAsync(withState, withState.ReadAsync(), "StateStorage");
+        var log = new LogStateWithMetaData<IPayment> { Log = [.. Enumerable.Repeat(new Paid(1), 1500)] };
         if (serializer == "system")
+        {
+            // This serializer cannot read an interface, so neither provider stores one.
             await RefusedAsync(cleared, cleared.PayAsync(nameof(Paid)), "Paid.*interface");
-        else
-            Assert.Equal((1500, 1500), await withLog.ReadAsync());
+            var refusal = await Assert.ThrowsAsync<OrleansException>(() => StoreAsync(silo.Services, withLog, log));
+            Assert.Matches("cannot read it back.*interface", refusal.Message);
+            return;
+        }
+
+        await StoreAsync(silo.Services, withLog, log);
+        Assert.Equal((1500, 1500), await withLog.ReadAsync());
     }
 
     [LongFact]
