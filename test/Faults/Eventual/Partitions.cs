@@ -50,11 +50,12 @@ internal static class Partitions
         {
             var roots = range.GetProperty("replicas").EnumerateArray().Select(RootOf).Distinct().ToList();
 
-            // After a restart, a replica that has never had a key stays closed.
-            if (roots is not [{ }] && (range.GetProperty("keys").GetInt64() > 0 || roots.OfType<string>().Count() > 1))
+            // A replica that has never had a key stays closed. If all do, their partition has no figures.
+            var count = range.GetProperty("keys").Deserialize<long?>() ?? 0;
+            if (roots is not [{ }] && (count > 0 || roots.OfType<string>().Count() > 1))
                 return null;
-            found += range.GetProperty("keys").GetInt64();
-            bytes += range.GetProperty("bytes").GetInt64();
+            found += count;
+            bytes += range.GetProperty("bytes").Deserialize<long?>() ?? 0;
         }
 
         return found >= keys ? bytes : null;
