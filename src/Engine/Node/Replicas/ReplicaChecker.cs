@@ -39,7 +39,11 @@ internal sealed class ReplicaChecker(
         if (report.State == ReplicaState.Broken || report.IsDamagedPartition || acceptor?.Replica.HasDamagedRun == true)
             return Damaged(report.Detail ?? "a file is damaged");
         if (acceptor is { IsRecovering: true, IsUnfilled: false })
-            return Damaged("it has lost data, and has no vote until the other replicas have restored it");
+        {
+            var cause = storage.Tails.FindLastDamage(range) is { } damage ? $". Last found: {damage}" : "";
+            return Damaged($"it has lost data, and has no vote until the other replicas have restored it{cause}");
+        }
+
         if (report.State == ReplicaState.Idle || !loading.IsCompletedSuccessfully)
             return new(
                 range.Value,

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
@@ -25,6 +26,11 @@ internal sealed class Tails(
     ILogger logger
 )
 {
+    private readonly ConcurrentDictionary<RangeId, string> _lastDamage = new();
+
+    /// <summary>The last damage that an opening of a range has found since the start, with the file's name.</summary>
+    public string? FindLastDamage(RangeId range) => _lastDamage.GetValueOrDefault(range);
+
     /// <summary>Durably writes a tail of the journal to its log, or parks it.</summary>
     /// <exception cref="IOException">Neither is possible.</exception>
     public void Replay(JournalTail tail)
@@ -203,6 +209,7 @@ internal sealed class Tails(
     {
         lock (manifestLock)
             manifest.Change([range], entry => entry with { HasForgotten = true });
+        _lastDamage[range] = damage.Message;
         NodeStorageLog.LogDamaged(logger, range, damage.Message);
     }
 
