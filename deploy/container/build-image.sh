@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # build-image.sh ARCHIVE: builds the image graindb:latest from Debian's packages, as a file for `docker load` or
 # `podman load`. It needs mmdebstrap and the .NET SDK, but no container engine and no image registry. The image is for
-# this machine's processor. The program is compiled to native code, which takes minutes and 3 GB of memory.
+# this machine's processor. The program is compiled to native code, which takes minutes and up to 8 GB of memory.
 #   PROGRAM=DIRECTORY   takes a program that was published with its runtime, and does not publish one
 #   BASE=FILE           keeps the Debian base in that file, and uses it again when it is there. Delete it to get
 #                       Debian's updates
