@@ -51,6 +51,7 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILogger<ProblemMid
                 ErrorCode.RequestTooLarge,
                 bad.Message
             ),
+            BadHttpRequestException { StatusCode: StatusCodes.Status408RequestTimeout } => BodyPauses.Stalled(),
             BadHttpRequestException bad => Failure.NotApplied(
                 ErrorCode.InvalidRequest,
                 RejectionDocuments.Explain(bad.Message, bad.StatusCode)

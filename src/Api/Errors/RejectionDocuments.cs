@@ -49,14 +49,11 @@ internal sealed class RejectionDocuments(ILogger logger) : IObserver<KeyValuePai
         var head = features.Get<IHttpRequestFeature>()?.Method is { } method && HttpMethods.IsHead(method);
         var traceId = features.Get<IHttpRequestIdentifierFeature>()?.TraceIdentifier ?? "";
         var status = StatusOf(error);
-        transport.Substitute(
-            RejectionAnswer.Serialize(
-                Failure.NotApplied(ErrorCode.InvalidRequest, Explain(error.Message, status)),
-                status,
-                traceId,
-                withBody: !head
-            )
-        );
+
+        // Headers that came too slowly are not wrong, and a retry can succeed.
+        var code = status == StatusCodes.Status408RequestTimeout ? ErrorCode.Unavailable : ErrorCode.InvalidRequest;
+        var failure = Failure.NotApplied(code, Explain(error.Message, status));
+        transport.Substitute(RejectionAnswer.Serialize(failure, status, traceId, withBody: !head));
     }
 
     public void OnCompleted()

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
@@ -14,7 +15,14 @@ internal static class BodyPauses
     /// <summary>Twice Kestrel's grace for HTTP/1, because a body also waits for the others on its connection.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(10);
 
-    /// <exception cref="Interfaces.Errors.GrainDbException">No byte has arrived in time.</exception>
+    /// <summary>
+    /// The failure of a stalled body, over either version of HTTP. The request is not wrong: the network or this node
+    /// itself may have stood still, so a retry can succeed.
+    /// </summary>
+    public static Failure Stalled() =>
+        Failure.NotApplied(ErrorCode.Unavailable, "The body of the request has arrived too slowly.");
+
+    /// <exception cref="GrainDbException">No byte has arrived in time.</exception>
     public static ValueTask<ReadResult> ReadAsync(HttpContext context)
     {
         var reader = context.Request.BodyReader;
@@ -34,7 +42,7 @@ internal static class BodyPauses
         }
         catch (OperationCanceledException) when (pause.IsCancellationRequested && !aborted.IsCancellationRequested)
         {
-            throw BadInput.Request($"No more of the body has arrived for {Longest.TotalSeconds} seconds.");
+            throw new GrainDbException(Stalled());
         }
     }
 }

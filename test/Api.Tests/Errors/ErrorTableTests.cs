@@ -155,6 +155,10 @@ public sealed class ErrorTableTests
         );
         Assert.Equal(
             ErrorCode.InvalidRequest,
+            ProblemMiddleware.Describe(new BadHttpRequestException("x", 400), "PUT").Code
+        );
+        Assert.Equal(
+            ErrorCode.Unavailable,
             ProblemMiddleware.Describe(new BadHttpRequestException("x", 408), "PUT").Code
         );
     }

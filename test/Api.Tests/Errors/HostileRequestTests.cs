@@ -1,6 +1,7 @@
 using System.Text;
 using CsCheck;
 using GrainDb.Api.Tests.Serving;
+using Microsoft.AspNetCore.Hosting;
 
 namespace GrainDb.Api.Tests.Errors;
 
@@ -203,6 +204,18 @@ public sealed class HostileRequestTests : IAsyncLifetime
             StringComparison.Ordinal
         );
         Assert.Equal(0, _server.Store.Calls);
+    }
+
+    [Fact]
+    public async Task Headers_that_come_too_slowly_may_be_sent_again()
+    {
+        await using var server = await ApiServer.StartAsync(add: builder =>
+            builder.WebHost.ConfigureKestrel(kestrel => kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromTicks(1))
+        );
+
+        var response = await server.SendRawAsync("GET /v1/kv/default/a HTTP/1.1\r\nHost: x\r\n");
+
+        Assert.True(Problems.AssertIs(response, ErrorCode.Unavailable, 408).GetProperty("retryable").GetBoolean());
     }
 
     [Fact]
