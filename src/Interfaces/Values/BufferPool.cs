@@ -10,10 +10,9 @@ internal static class BufferPool
 {
     public const int MaxSharedBytes = 128 << 10;
 
-    private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(
-        maxArrayLength: 4 << 20,
-        maxArraysPerBucket: 2
-    );
+    public const int MaxKeptBytes = 4 << 20;
+
+    private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(MaxKeptBytes, maxArraysPerBucket: 2);
 
     /// <summary>The simulator sets it, so that whoever still reads a returned buffer gets wrong bytes.</summary>
     public static bool OverwritesReturned { get; set; }

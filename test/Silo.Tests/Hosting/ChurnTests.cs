@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Values;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Silo.Tests.Hosting;
@@ -202,6 +203,7 @@ public sealed class ChurnTests : IAsyncDisposable
         var rows = await CatalogRowsAsync();
         await _cluster.ReadAllMetricsAsync();
         var (series, files) = (await SeriesAsync(), _cluster.ListFiles());
+        FillBufferPool();
         Measure[] measures =
         [
             new("ranges", rows.Where(key => key.StartsWith("range", StringComparison.Ordinal)), Slack: 0),
@@ -217,7 +219,16 @@ public sealed class ChurnTests : IAsyncDisposable
         return measures;
     }
 
-    /// <summary>Without operations: the last 20 splits stay on purpose, and two rounds have fewer.</summary>
+    /// <summary>The pool keeps two buffers of each size from their first use on, which may come in any round.</summary>
+    private static void FillBufferPool()
+    {
+        for (var bytes = 2 * BufferPool.MaxSharedBytes; bytes <= BufferPool.MaxKeptBytes; bytes *= 2)
+            Array.ForEach([BufferPool.Rent(bytes), BufferPool.Rent(bytes)], BufferPool.Return);
+    }
+
+    /// <summary>
+    /// Without the last 20 splits and the last 64 deleted keyspaces. They stay on purpose, and two rounds have fewer.
+    /// </summary>
     private async Task<List<string>> CatalogRowsAsync()
     {
         var all = new ScanQuery(
@@ -233,11 +244,15 @@ public sealed class ChurnTests : IAsyncDisposable
             .Services.GetRequiredService<IKeyValueStore>()
             .ScanAsync(SystemKeyspaces.Meta, all, ReadConsistency.Linearizable, Hanging.Limit, Token);
         Assert.Null(page.Failure);
+        var deletions = Enumerable
+            .Range(0, DeletedCommitsRow.MaxNames)
+            .Select(row => $"{MetaRows.DeletedKeyspacesKey}/{row}");
         return
         [
             .. page
                 .Items.Select(row => System.Text.Encoding.UTF8.GetString(row.Key.Span))
-                .Where(key => !key.StartsWith("operation", StringComparison.Ordinal)),
+                .Where(key => !key.StartsWith("operation", StringComparison.Ordinal))
+                .Except(deletions),
         ];
     }
 
