@@ -4,6 +4,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Silo.Tests.Membership;
 
 namespace GrainDb.Silo.Tests.Processes;
 
@@ -46,6 +47,8 @@ public sealed class CheckReplicasTests
         Assert.Matches($"range {forgetful} on node1 is damaged: it has lost data", check);
         Assert.Matches($"range {damaged} on node1 is damaged: .*{segment}", check);
         Assert.Matches("found 2 damaged", check);
+        var file = Path.Combine(DirectoryOf(damaged), segment);
+        await Members.UntilAsync(() => server.Errors.Contains($"corruption in {file}", StringComparison.Ordinal));
 
         string DirectoryOf(RangeId range) => Path.Combine(data, "ranges", $"{range}");
 

@@ -40,7 +40,9 @@ internal sealed class ReplicaChecker(
             return Damaged(report.Detail ?? "a file is damaged");
         if (acceptor is { IsRecovering: true, IsUnfilled: false })
         {
-            var cause = storage.Tails.FindLastDamage(range) is { } damage ? $". Last found: {damage}" : "";
+            var cause = storage.Tails.FindLastDamage(range) is { } damage
+                ? $". The range's last damage since the node started: {damage}"
+                : "";
             return Damaged($"it has lost data, and has no vote until the other replicas have restored it{cause}");
         }
 

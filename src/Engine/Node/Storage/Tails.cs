@@ -28,7 +28,7 @@ internal sealed class Tails(
 {
     private readonly ConcurrentDictionary<RangeId, string> _lastDamage = new();
 
-    /// <summary>The last damage that an opening of a range has found since the start, with the file's name.</summary>
+    /// <summary>The last damage to a range's log or parked tail since the start. It may be repaired by now.</summary>
     public string? FindLastDamage(RangeId range) => _lastDamage.GetValueOrDefault(range);
 
     /// <summary>Durably writes a tail of the journal to its log, or parks it.</summary>
@@ -79,6 +79,7 @@ internal sealed class Tails(
         var loss = owner.HasParkedTail ? PlaceParked(range, owner, options) : null;
         if (loss is not null)
         {
+            _lastDamage[range] = loss;
             NodeStorageLog.JournalLost(logger, loss, 1);
             KeepCopy(range, owner.Id);
         }
