@@ -84,7 +84,7 @@ groups:
           summary: "A follower of {{ $labels.instance }} lacks {{ $value }} records"
           description: See docs/operations/disks.md#a-slow-broken-or-lost-disk
 
-      # More than 1 % of a node's requests fail for a reason that lies with the database.
+      # More than 1 % of a node's requests fail for a reason that lies with the database or the network.
       - alert: GrainDbRequestsFailing
         expr: |
           sum by (job, instance) (rate(graindb_operation_duration_seconds_count{code=~"unavailable|outcome_unknown|overloaded|range_moved|corruption|internal"}[5m]))

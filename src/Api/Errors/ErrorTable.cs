@@ -236,7 +236,8 @@ internal static class ErrorTable
             "unavailable",
             503,
             "Unavailable",
-            "No node can serve the request now. Nothing was applied. Retry after the time in Retry-After."
+            "No node can serve the request now, or it arrived too slowly. Nothing was applied. "
+                + "Retry after the time in Retry-After."
         ),
         new(
             ErrorCode.OutcomeUnknown,

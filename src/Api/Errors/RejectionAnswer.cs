@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using GrainDb.Interfaces.Errors;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 
 namespace GrainDb.Api.Errors;
@@ -17,6 +18,7 @@ internal static class RejectionAnswer
             CultureInfo.InvariantCulture,
             $"HTTP/1.1 {status} {ReasonPhrases.GetReasonPhrase(status)}\r\n"
                 + $"Content-Type: {ProblemMapper.ContentType}\r\n"
+                + $"{(status == StatusCodes.Status408RequestTimeout ? "Retry-After: 1\r\n" : "")}"
                 + $"Content-Length: {body.Length}\r\nCache-Control: no-store\r\nConnection: close\r\n\r\n"
         );
         var headBytes = Encoding.ASCII.GetBytes(head);

@@ -13,7 +13,8 @@ internal static class Problems
     /// </summary>
     public static Failure Read(HttpStatusCode status, TimeSpan retryAfter, string? mediaType, ReadOnlySpan<byte> body)
     {
-        var isOfEndpoint = status is HttpStatusCode.TooManyRequests or >= HttpStatusCode.BadGateway;
+        var isOfEndpoint =
+            status is HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests or >= HttpStatusCode.BadGateway;
         if (mediaType == "application/problem+json" && TryParse(body) is { Code: { } code } problem)
         {
             return new(code, OutcomeOf(problem.Outcome), problem.Detail ?? code)

@@ -216,6 +216,7 @@ public sealed class HostileRequestTests : IAsyncLifetime
         var response = await server.SendRawAsync("GET /v1/kv/default/a HTTP/1.1\r\nHost: x\r\n");
 
         Assert.True(Problems.AssertIs(response, ErrorCode.Unavailable, 408).GetProperty("retryable").GetBoolean());
+        Assert.Equal("1", response.Headers["Retry-After"]);
     }
 
     [Fact]

@@ -454,6 +454,16 @@ public sealed class TransportTests : IDisposable
     }
 
     [Fact]
+    public async Task A_request_that_has_reached_a_proxy_too_slowly_is_retried()
+    {
+        _script
+            .Then(() => new(HttpStatusCode.RequestTimeout) { Content = new StringContent("<html>") })
+            .Always(() => Problem(HttpStatusCode.Forbidden, "forbidden", "notApplied", isRetryable: false));
+
+        Assert.Equal(("forbidden", Outcome.NotApplied), await FailAsync(PutAsync));
+    }
+
+    [Fact]
     public async Task A_program_starts_although_a_full_disk_keeps_it_from_raising_a_retention()
     {
         const string Existing = """{"name":"contracts","system":false,"retention":"1h","generation":2}""";
