@@ -318,7 +318,7 @@ internal readonly record struct Answer(int Status, JsonElement Body)
     public string? Outcome => Member("outcome")?.ToString();
 
     /// <summary>The status alone cannot tell: a proxy answers 502 or 503 if a node dies after a commit.</summary>
-    public bool IsUnknown => Outcome is "unknown" || (Outcome is null && Status is 0 or >= 500);
+    public bool IsUnknown => Outcome is "unknown" || (Outcome is null && Status is 0 or 408 or >= 500);
 
     public bool MayBeApplied => IsUnknown || Outcome is "applied";
 

@@ -33,10 +33,11 @@ internal static class Problems
             };
         }
 
-        var outcome = status < HttpStatusCode.InternalServerError ? Outcome.NotApplied : Outcome.Unknown;
+        // Envoy's stream_idle_timeout is documented to give 408 also for a request that it has passed on.
+        var mayBePassedOn = status is HttpStatusCode.RequestTimeout or >= HttpStatusCode.InternalServerError;
         return new(
             $"http_{(int)status}",
-            outcome,
+            mayBePassedOn ? Outcome.Unknown : Outcome.NotApplied,
             $"The response had status {(int)status} and did not come from a GrainDb server."
         )
         {

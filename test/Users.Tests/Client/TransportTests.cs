@@ -454,13 +454,13 @@ public sealed class TransportTests : IDisposable
     }
 
     [Fact]
-    public async Task A_request_that_has_reached_a_proxy_too_slowly_is_retried()
+    public async Task A_proxy_s_408_is_retried_and_leaves_the_outcome_unknown()
     {
         _script
             .Then(() => new(HttpStatusCode.RequestTimeout) { Content = new StringContent("<html>") })
             .Always(() => Problem(HttpStatusCode.Forbidden, "forbidden", "notApplied", isRetryable: false));
 
-        Assert.Equal(("forbidden", Outcome.NotApplied), await FailAsync(PutAsync));
+        Assert.Equal(("forbidden", Outcome.Unknown), await FailAsync(PutAsync));
     }
 
     [Fact]
