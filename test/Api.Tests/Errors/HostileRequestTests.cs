@@ -206,7 +206,7 @@ public sealed class HostileRequestTests : IAsyncLifetime
         Assert.Equal(0, _server.Store.Calls);
     }
 
-    [Fact]
+    [Fact, OnlyInCi]
     public async Task Headers_that_come_too_slowly_may_be_sent_again()
     {
         await using var server = await ApiServer.StartAsync(add: builder =>
