@@ -229,8 +229,12 @@ internal sealed class GroupMember : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         var budget = new TimeBudget(_time, LeaderTimeout / 2);
-        while (StateOf(Self.Node) == NodeState.Removed && Replica.Leader is not null && !budget.IsOver)
-            await budget.TryPauseAsync(TickInterval / 4);
+        while (StateOf(Self.Node) == NodeState.Removed && Replica.Leader is not null)
+        {
+            if (!await budget.TryPauseAsync(TickInterval / 4))
+                break;
+        }
+
         await _ending.CancelAsync();
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Replica.DisposeAsync();

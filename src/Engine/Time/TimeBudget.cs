@@ -35,6 +35,12 @@ internal readonly struct TimeBudget(TimeProvider time, TimeSpan timeout)
     /// <summary>Whether no time remains.</summary>
     public bool IsOver => Left == TimeSpan.Zero;
 
+    /// <summary>
+    /// The condition for a loop that waits for <see cref="Left"/>. Timers count whole milliseconds, so a shorter wait
+    /// ends at once, and the loop would spin until <see cref="IsOver"/>. In the simulator that moment never comes.
+    /// </summary>
+    public bool CanWait => Left.Ticks >= TimeSpan.TicksPerMillisecond;
+
     /// <summary>Returns the remaining time, but at most <paramref name="patience"/>.</summary>
     public TimeSpan AtMost(TimeSpan patience) => Left is var left && left < patience ? left : patience;
 

@@ -191,14 +191,13 @@ internal sealed class SagaActivation(
         while (
             _driver.State is { End: null } state
             && state.Rows <= rows
-            && budget.Left is var left
-            && left > TimeSpan.Zero
+            && budget.CanWait
             && !_stopping.IsCancellationRequested
         )
         {
             var watcher = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _watchers.Add(watcher);
-            DelayDeactivation(left);
+            DelayDeactivation(budget.Left);
             await watcher
                 .Task.WaitAsync(budget.AtMost(PlaceRound), time, ending.Token)
                 .ConfigureAwait(

@@ -66,11 +66,11 @@ internal sealed class SagaStore(
     )
     {
         var budget = new TimeBudget(time, wait);
-        while (SagaId.IsValid(id) && !budget.IsOver)
+        while (SagaId.IsValid(id) && budget.CanWait)
         {
             // The activation knows first when the saga ends. Only if it does not answer, read the log.
             var waited = await WaitAsync(id, int.MaxValue, budget.Left, cancellationToken);
-            if (waited is { Failure: null, Saga.Summary.HasEnded: true } || (waited.Failure is null && budget.IsOver))
+            if (waited is { Failure: null, Saga.Summary.HasEnded: true } || (waited.Failure is null && !budget.CanWait))
                 return waited;
             if (
                 waited.Failure is not null

@@ -43,7 +43,7 @@ internal sealed class FallbackScans(CatalogIndex index, IndexContext context)
             return FallbackTurn.TimeIsOver;
         try
         {
-            for (var pageEnded = Task.CompletedTask; !budget.IsOver; )
+            for (var pageEnded = Task.CompletedTask; budget.CanWait; )
             {
                 if (pageEnded.IsCompleted)
                     pageEnded = _pageEnded.NextAsync();
