@@ -18,12 +18,12 @@ public sealed class BrokenSplitTests
 
     [LongTheory]
     [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Scenario.None), 2)]
-    [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Scenario.None), 2)]
+    [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Scenario.None), 5)]
     [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Scenario.None), 18)]
-    [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Scenario.None), 40)]
+    [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Scenario.None), 16)]
     [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Scenario.ManySplits), 3)]
-    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Scenario.None), 21)]
-    [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Scenario.ManySplits), 18)]
+    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Scenario.None), 59)]
+    [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Scenario.ManySplits), 2)]
     [InlineData(nameof(SplittingFaults.ForgetResults), true, nameof(Scenario.None), 127)]
     [InlineData(nameof(SplittingFaults.ForgetDecisions), true, nameof(Scenario.GivenUp), 1)]
     public void An_error_is_noticed(string error, bool transactions, string scenario, int seed)

@@ -11,8 +11,8 @@ public sealed class BrokenWriteIdTests
     [LongTheory]
     [InlineData(nameof(WriteIdFaults.RepeatBlindly), 1)]
     [InlineData(nameof(WriteIdFaults.LateFirstAttempt), 1)]
-    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 198)]
-    [InlineData(nameof(WriteIdFaults.CheckpointWithoutIds), 36)]
+    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 101)]
+    [InlineData(nameof(WriteIdFaults.CheckpointWithoutIds), 87)]
     [InlineData(nameof(WriteIdFaults.TrustRefusal), 5)]
     public void An_error_is_noticed(string error, int seed)
     {

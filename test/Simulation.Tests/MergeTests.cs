@@ -48,9 +48,9 @@ public sealed class MergeTests
     }
 
     [LongTheory]
-    [InlineData(nameof(MergingFaults.ServeAfterSeal), 1, "as absent")]
-    [InlineData(nameof(MergingFaults.SealWithTombstones), 32, "as absent")]
-    [InlineData(nameof(MergingFaults.GrowWhileSplitting), 3, UnnoticedSplit)]
+    [InlineData(nameof(MergingFaults.ServeAfterSeal), 18, "as absent")]
+    [InlineData(nameof(MergingFaults.SealWithTombstones), 67, "as absent")]
+    [InlineData(nameof(MergingFaults.GrowWhileSplitting), 11, UnnoticedSplit)]
     [InlineData(nameof(MergingFaults.SplitOutdated), 5, UnnoticedSplit)]
     public void An_error_is_noticed(string error, int seed, string property)
     {

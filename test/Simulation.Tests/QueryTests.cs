@@ -70,8 +70,8 @@ public sealed class QueryTests
     }
 
     [LongTheory]
-    [InlineData(nameof(IndexFaults.StepIgnoresWidening), 4, "has other entries")]
-    [InlineData(nameof(IndexFaults.LenientTooEarly), 45, "has other entries than the model")]
+    [InlineData(nameof(IndexFaults.StepIgnoresWidening), 2, "has other entries")]
+    [InlineData(nameof(IndexFaults.LenientTooEarly), 38, "has other entries than the model")]
     public void An_error_of_the_widening_is_noticed(string error, int seed, string property)
     {
         using var made = DeliberateErrors.Make(typeof(IndexFaults), error);
@@ -108,7 +108,7 @@ public sealed class QueryTests
 
     [LongTheory]
     [InlineData(nameof(EmptyIntervalFaults.IgnoreWrites), 1)]
-    [InlineData(nameof(EmptyIntervalFaults.SkipAtOlderSnapshot), 2)]
+    [InlineData(nameof(EmptyIntervalFaults.SkipAtOlderSnapshot), 1)]
     public void A_scan_that_skips_live_keys_is_noticed(string error, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(EmptyIntervalFaults), error);

@@ -31,11 +31,11 @@ public sealed class RequestTests
     [InlineData(nameof(RoutingFaults.TrustExpiry), 22, "has passed", false)]
     [InlineData(nameof(RoutingFaults.RepeatWithoutId), 102, "is there twice", false)]
     [InlineData(nameof(RoutingFaults.FollowOneHalf), 17, "it has not given")]
-    [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 172, "linearizability")]
+    [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 36, "linearizability")]
     [InlineData(nameof(LeaseFaults.FirstLeaderReaps), 33, "the end of all leased keys")]
     [InlineData(nameof(ParticipantFaults.DoAgain), 1, "takes effect twice")]
     [InlineData(nameof(ParticipantFaults.DoAfterUndo), 17, "outlives its undo")]
-    [InlineData(nameof(ParticipantFaults.ForgetUnknown), 18, "all calls deny")]
+    [InlineData(nameof(ParticipantFaults.ForgetUnknown), 42, "all calls deny")]
     public void An_error_breaks_its_property(string error, int seed, string property, bool hasClients = true)
     {
         Type[] lists =

@@ -24,7 +24,7 @@ public sealed class StepTests
     [InlineData(nameof(ParticipantFaults.RejectionIsSuccess), 10, "is completed without an effect")]
     [InlineData(nameof(ParticipantFaults.TrustResponse), 1, "is completed without an effect")]
     [InlineData(nameof(ParticipantFaults.CommitDecidedStep), 9, "takes effect twice")]
-    [InlineData(nameof(ParticipantFaults.RunUnscheduled), 11, "takes effect twice")]
+    [InlineData(nameof(ParticipantFaults.RunUnscheduled), 2, "takes effect twice")]
     [InlineData(nameof(CoordinatorFaults.UncheckedStepRecords), 1, "outlives its undo")]
     public void An_error_breaks_its_property(string error, int seed, string property)
     {
