@@ -146,7 +146,11 @@ public sealed class HybridLogicalClockProperties
         {
             together.SignalAndWait(cancelled);
             while (!Volatile.Read(ref done))
-                clock.Now();
+            {
+                for (var i = 0; i < 10_000; i++)
+                    clock.Now();
+                Thread.Yield(); // under Wine the garbage collector may fail to suspend a thread that never pauses
+            }
         });
         caller.Start();
         together.SignalAndWait(cancelled);
