@@ -144,7 +144,7 @@ internal sealed class SagaStore(
             var wanted = rows.Select((row, index) => new SagaRow(first + index, NameOf(row), row))
                 .Where(row => row.Sequence >= from)
                 .ToList();
-            if (wanted.Count > 0 || isComplete || budget.IsOver)
+            if (wanted.Count > 0 || isComplete || !budget.CanWait)
                 return new SagaHistory
                 {
                     Rows = wanted,
